@@ -6,7 +6,7 @@
 
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable};
-use lapin::{BasicProperties, Channel, Confirmation};
+use lapin::{BasicProperties, Channel, Confirmation, Connection, ConnectionProperties};
 use serde_json::{Value, json};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -43,9 +43,11 @@ async fn publish(channel: &Channel, workspace: &str, event_type: &str, event_id:
 async fn main() -> Result<()> {
     let workspace = std::env::var("WORKSPACE").unwrap_or_else(|_| "acme".to_owned());
     let url = std::env::var("AMQP_URL")?;
-    // In your own program, write `lapin::Connection::connect(&url, Default::default())`. This repository compiles lapin
-    // without its default features, so that call would not encrypt here.
-    let connection = recadero::consume::amqp::connect(&url.parse()?, "example").await?;
+    // For `amqps`, lapin needs its default features, which add TLS. Recadero's own build leaves them out.
+    if url.starts_with("amqps") && env!("CARGO_PKG_NAME") == "recadero" {
+        return Err("to use TLS, copy this example into a project of your own".into());
+    }
+    let connection = Connection::connect(&url, ConnectionProperties::default()).await?;
     let channel = connection.create_channel().await?;
     channel.confirm_select(ConfirmSelectOptions::default()).await?;
     for number in 1..=3 {

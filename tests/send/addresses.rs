@@ -7,12 +7,14 @@ use std::time::Duration;
 
 use recadero::deliver::send::EgressProxy;
 use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt};
+use recadero_core::settings::success::SuccessRule;
+use recadero_core::webhook::Sender as _;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::timeout;
 
 use super::receiver_fixture::{Receiver, answering, write};
-use super::{FixedLookup, SHORT_TIMEOUT, Setup, assert_failed, post, status};
+use super::{FixedLookup, SHORT_TIMEOUT, Setup, assert_failed, post, request_for, status};
 
 const OK: &str = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
 
@@ -242,4 +244,42 @@ async fn if_the_other_address_fails_in_any_way_the_next_request_returns() {
             );
         }
     }
+}
+
+#[tokio::test]
+async fn an_alternative_with_another_2xx_is_kept_unless_the_event_is_retried() {
+    let accepting = Receiver::start(answering("HTTP/1.1 202 Accepted\r\ncontent-length: 0\r\n\r\n")).await;
+    let port = accepting.address.port();
+    let _broken =
+        Receiver::start_at("127.0.0.2", port, answering("HTTP/1.1 502 Bad\r\ncontent-length: 0\r\n\r\n")).await;
+    for (success, statuses) in [(SuccessRule::Any2xx, [502, 202, 202]), (SuccessRule::Exactly200, [502, 202, 502])] {
+        let sender = setup(&["127.0.0.2", "127.0.0.1"]).sender();
+        for expected in statuses {
+            let request = request_for("w", &format!("http://a.example:{port}"));
+            assert_eq!(status(&sender.send_under(request, success).await.unwrap()), Some(expected), "{success:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_connections_of_a_neighbour_lead_a_url_back_to_a_forbidding_address_only_once() {
+    let working = Receiver::start(answering(OK)).await;
+    let port = working.address.port();
+    let _forbidding = Receiver::start_at("127.0.0.2", port, |log, mut stream| async move {
+        loop {
+            match log.request(&mut stream).await {
+                request if request.is_empty() => break,
+                request if request.contains("/neighbour") => write(&mut stream, OK).await,
+                _ => write(&mut stream, &OK.replace("200", "403")).await,
+            }
+        }
+    })
+    .await;
+    let sender = setup(&["127.0.0.2", "127.0.0.1"]).sender();
+    let mut statuses = Vec::new();
+    for _ in 0..8 {
+        assert_eq!(status(&post(&sender, &format!("http://a.example:{port}/neighbour")).await), Some(200));
+        statuses.extend(status(&post(&sender, &format!("http://a.example:{port}/own")).await));
+    }
+    assert_eq!(statuses, [403, 200, 403, 200, 200, 200, 200, 200]);
 }

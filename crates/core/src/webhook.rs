@@ -36,6 +36,7 @@ use crate::attempts::egress::{Reach, Stage};
 use crate::credentials::client_certificate::ClientCertificate;
 pub use crate::credentials::{custom_headers, header_names};
 use crate::ids::WorkspaceId;
+use crate::settings::success::SuccessRule;
 
 /// An attempt starts at most this long after its lease was requested. A lease lasts ten seconds longer than an attempt
 /// may take, so the attempt has ended well before another process can claim the lane.
@@ -91,10 +92,17 @@ pub trait Sender: Send + Sync {
         None
     }
 
-    /// Like [`Self::send`], for a caller that makes controls: a 407 of the egress proxy is returned as a failure.
+    /// Like [`Self::send`], with the statuses that count as delivered. After any other, the sender may prefer another
+    /// address of the host.
     #[doc(hidden)]
-    async fn send_unjudged(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
+    async fn send_under(&self, request: Request, _success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
         self.send(request).await
+    }
+
+    /// Like [`Self::send_under`], for a caller that makes controls: a 407 of the egress proxy is returned as a failure.
+    #[doc(hidden)]
+    async fn send_unjudged(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
+        self.send_under(request, success).await
     }
 
     /// Takes the way to a host up to a stage, without a request and without this process's caches for that stage. Also

@@ -20,6 +20,7 @@ use recadero_core::attempts::egress::witnesses::{Origin, Witness};
 use recadero_core::clock::Clock;
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::settings::policy::Policy;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::Store;
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::{Request, Sender};
@@ -46,12 +47,16 @@ struct JudgedSender {
 #[async_trait]
 impl Sender for JudgedSender {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
+        self.send_under(request, SuccessRule::Exactly200).await
+    }
+
+    async fn send_under(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
         let workspace = request.workspace.clone();
         let url = request.url.clone();
         let tokens = request.tokens.clone();
         let clock = &self.judge.clock;
         let began_at = clock.monotonic();
-        let sent = self.inner.send_unjudged(request).await;
+        let sent = self.inner.send_unjudged(request, success).await;
         let mut attempted = sent.inspect_err(|postponed| self.judge.record_postponed(*postponed))?;
         let reach = attempted.transport.reach;
         let Some(fault) = reach.fault else {

@@ -18,6 +18,7 @@ use hyper::body::Incoming;
 use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt, Postponed, Transport};
 use recadero_core::attempts::remark::Remark;
 use recadero_core::parsing::input::file;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::access_tokens::{AccessToken, AccessTokens, FetchedToken};
 use recadero_core::webhook::{Request, status_with_code};
 use serde_json::Value;
@@ -49,6 +50,7 @@ impl HttpSender {
     pub(super) async fn send_with_token(
         &self,
         mut request: Request,
+        success: SuccessRule,
         tokens: &AccessTokens,
     ) -> Result<FinishedAttempt, Postponed> {
         let started_at = self.clock.monotonic();
@@ -64,7 +66,7 @@ impl HttpSender {
         let started_at = self.clock.monotonic().min(request.begin_by);
         let mut timer = pin!(sleep(self.timeout));
         let limit = AttemptTimeLimit { started_at, timer: timer.as_mut() };
-        let attempted = self.attempt(request.clone(), limit).await?;
+        let attempted = self.attempt(request.clone(), success, limit).await?;
         if attempted.status() != Some(401) {
             return Ok(attempted);
         }
@@ -73,7 +75,7 @@ impl HttpSender {
         match self.token(&request, tokens, Some(&token), limit).await? {
             Ok(token) => {
                 request.headers.insert(AUTHORIZATION, token);
-                let mut attempted = self.attempt(request, AttemptTimeLimit { started_at, timer }).await?;
+                let mut attempted = self.attempt(request, success, AttemptTimeLimit { started_at, timer }).await?;
                 attempted.transport.note(Remark::TokenRenewed);
                 Ok(attempted)
             }
@@ -158,7 +160,9 @@ impl HttpSender {
         };
         let on_shortage = |shortage| tokens.set_shortage(Some(shortage));
         let mut transport = Transport::default();
-        let result = self.send_request(&request, Connections::New, &mut limit, &mut transport, on_shortage).await?;
+        let result = self
+            .send_request(&request, SuccessRule::Any2xx, Connections::New, &mut limit, &mut transport, on_shortage)
+            .await?;
         *tokens.last_reach.lock().await = transport.reach;
         Ok(match result {
             RequestResult::Answered(response) => {

@@ -40,10 +40,10 @@ use recadero_core::backoff::Backoff;
 use recadero_core::clock::{Clock, millis};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::credentials::custom_signature::CustomSignature;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::challenge::{WEBHOOK_CHALLENGE, WEBHOOK_CHALLENGE_RESPONSE};
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::guard::Guard;
-use recadero_core::webhook::header_names::X_WEBHOOK_ATTEMPT;
 use recadero_core::webhook::{IDLE_MAX, Request, Sender};
 use rustls::ClientConfig;
 use tokio::time::{Instant, Sleep, sleep, timeout};
@@ -94,7 +94,7 @@ use connection::{ChosenConnection, ConnectionState};
 use controls::Controls;
 pub use egress::EgressProxy;
 use egress::ProxyDown;
-use failed_addresses::FailedAddresses;
+use failed_addresses::{FailedAddresses, Target};
 use keep_alive::{CAUTIOUS_IDLE_MAX, ClosingHosts};
 use open_connections::OpenConnections;
 use repeat::Unanswered;
@@ -245,7 +245,12 @@ impl HttpSender {
         })
     }
 
-    async fn attempt(&self, request: Request, mut limit: AttemptTimeLimit<'_>) -> Result<FinishedAttempt, Postponed> {
+    async fn attempt(
+        &self,
+        request: Request,
+        success: SuccessRule,
+        mut limit: AttemptTimeLimit<'_>,
+    ) -> Result<FinishedAttempt, Postponed> {
         // The resolver never sees an IP address in the URL, and the options may have changed since the URL was saved.
         if let Err(problem) = self.guard.check(&request.url) {
             let duration = self.clock.monotonic().saturating_sub(limit.started_at);
@@ -257,12 +262,12 @@ impl HttpSender {
         }
         let mut transport = Transport::default();
         let connections = if self.closing.contains(&request.url) { Connections::New } else { Connections::Pooled };
-        let mut result = self.send_request(&request, connections, &mut limit, &mut transport, |_| {}).await?;
+        let mut result = self.send_request(&request, success, connections, &mut limit, &mut transport, |_| {}).await?;
         if let RequestResult::Unanswered(unanswered, ..) = &result {
             self.closing.record_close(&request.url, unanswered);
             transport.reconnected = true;
             transport.note(Remark::Reconnected);
-            result = self.send_request(&request, Connections::New, &mut limit, &mut transport, |_| {}).await?;
+            result = self.send_request(&request, success, Connections::New, &mut limit, &mut transport, |_| {}).await?;
         }
         let duration = self.clock.monotonic().saturating_sub(limit.started_at);
         let (mut retry_after, mut response_headers) = (None, String::new());
@@ -304,6 +309,7 @@ impl HttpSender {
     async fn send_request(
         &self,
         request: &Request,
+        success: SuccessRule,
         connections: Connections,
         limit: &mut AttemptTimeLimit<'_>,
         transport: &mut Transport,
@@ -314,7 +320,8 @@ impl HttpSender {
         loop {
             let (try_started, try_started_at) = (Instant::now(), self.clock.monotonic());
             let context = AttemptContext::new(request.workspace.clone(), lookup_permit.take());
-            let shortage = match self.try_send_request(request, connections, &context, limit, transport).await {
+            let shortage = match self.try_send_request(request, success, connections, &context, limit, transport).await
+            {
                 Ok(result) => {
                     if matches!(&result, RequestResult::Unanswered(lost, ..) if lost.connection.is_silent()) {
                         let wait = self.clock.monotonic().saturating_sub(try_started_at);
@@ -353,14 +360,15 @@ impl HttpSender {
     async fn try_send_request(
         &self,
         request: &Request,
+        success: SuccessRule,
         mut connections: Connections,
         context: &Arc<AttemptContext>,
         limit: &mut AttemptTimeLimit<'_>,
         transport: &mut Transport,
     ) -> Result<RequestResult, Shortage> {
-        let is_retry = || request.headers.get(X_WEBHOOK_ATTEMPT).is_none_or(|attempt| attempt != "1");
-        if let Some(failures) = self.failed_addresses.of(&request.url, is_retry, limit.started_at) {
-            if failures.needs_new_connection || failures.avoids_pool {
+        let target = (request.workspace.clone(), request.url.clone());
+        if let Some(failures) = self.failed_addresses.of(&target, limit.started_at) {
+            if failures.needs_new_connection() {
                 connections = Connections::New;
             }
             context.failures.get_or_init(|| failures);
@@ -434,14 +442,15 @@ impl HttpSender {
             transport.control_time = self.clock.monotonic().saturating_sub(failed_at);
             limit.started_at += transport.control_time;
         }
-        self.record_address(request, &result, &start, context);
+        self.record_address(target, success, &result, &start, context);
         Ok(result)
     }
 
     /// Lets the next request prefer another address of the host, if this one may be why the request has failed.
     fn record_address(
         &self,
-        request: &Request,
+        target: Target,
+        success: SuccessRule,
         result: &RequestResult,
         start: &RequestStart,
         context: &AttemptContext,
@@ -457,11 +466,17 @@ impl HttpSender {
             Some(lifetime) => lifetime.history().one_of_several,
             None => context.progress().one_of_several,
         };
-        if address.is_none() && context.failures.get().is_none() {
+        let Some(address) = address else {
+            if status.is_some() && context.failures.get().is_some() {
+                self.failed_addresses.forget(&target);
+            }
             return;
-        }
-        let is_avoided = self.failed_addresses.record(&request.url, address, status, self.clock.monotonic());
-        if is_avoided && let Some(lifetime) = lifetime {
+        };
+        if status.is_some_and(|status| success.accepts(status)) {
+            self.failed_addresses.record_delivery(target, address);
+        } else if self.failed_addresses.record_failure(target, address, status, self.clock.monotonic())
+            && let Some(lifetime) = lifetime
+        {
             lifetime.retire();
         }
     }
@@ -498,7 +513,11 @@ impl HttpSender {
 #[async_trait]
 impl Sender for HttpSender {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
-        let attempted = self.send_unjudged(request).await?;
+        self.send_under(request, SuccessRule::Exactly200).await
+    }
+
+    async fn send_under(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
+        let attempted = self.send_unjudged(request, success).await?;
         if attempted.transport.reach.fault.is_some_and(|fault| fault.cause == Cause::Unauthorized) {
             self.route.outages.record_proxy(&ProxyDown::Unauthorized);
             return Err(Postponed(Shortage::Proxy));
@@ -510,14 +529,14 @@ impl Sender for HttpSender {
         self.controls.make(witness, stage).await
     }
 
-    async fn send_unjudged(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
+    async fn send_unjudged(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
         if let Some(tokens) = request.tokens.clone() {
             // Boxed, to keep the future small for attempts without a token.
-            return Box::pin(self.send_with_token(request, &tokens)).await;
+            return Box::pin(self.send_with_token(request, success, &tokens)).await;
         }
         let started_at = self.clock.monotonic();
         let timer = std::pin::pin!(sleep(self.timeout));
-        self.attempt(request, AttemptTimeLimit { started_at, timer }).await
+        self.attempt(request, success, AttemptTimeLimit { started_at, timer }).await
     }
 
     fn with_certificate(

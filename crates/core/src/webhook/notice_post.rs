@@ -130,7 +130,7 @@ impl NoticePost {
         let begin_by = clock.monotonic() + BEGIN_WITHIN;
         let request =
             Request { workspace: workspace.clone(), begin_by, url: Arc::new(url), body, headers, tokens: None };
-        let attempted = sender.send(request).await?;
+        let attempted = sender.send_under(request, SuccessRule::Any2xx).await?;
         Ok(match attempted.status() {
             Some(status) if SuccessRule::Any2xx.accepts(status) => Ok(status),
             Some(status) => Err(PostFailure::of_response(channel, status, &attempted)),

@@ -157,7 +157,10 @@ impl PreparedEndpoints {
         let workspace = lease.lane.workspace.clone();
         let (url, body, tokens) = (endpoint.url.clone(), body.clone(), endpoint.tokens.clone());
         let request = Request { workspace, begin_by, url, body, headers, tokens };
-        endpoint.sender.send(request).await
+        match &self.policy {
+            Some(policy) => endpoint.sender.send_under(request, lease.config.success_under(policy)).await,
+            None => endpoint.sender.send(request).await,
+        }
     }
 
     fn prepared(&self, lease: &Lease) -> Result<Arc<PreparedEndpoint>, String> {

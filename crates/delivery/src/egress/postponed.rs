@@ -134,6 +134,11 @@ impl PostponedLanes {
         state.waiting.is_empty() && state.resumed_until.is_empty()
     }
 
+    /// Whether a lane waits that has not been resumed for an attempt.
+    pub fn has_waiting(&self) -> bool {
+        !self.state().waiting.is_empty()
+    }
+
     /// The workspaces whose lanes wait.
     pub fn workspaces(&self) -> Vec<WorkspaceId> {
         self.state().waiting.keys().cloned().collect()

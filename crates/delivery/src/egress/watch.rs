@@ -119,8 +119,9 @@ fn served_majority(judge: &Judge, context: &WorkerContext, outages: &[Outage], s
 async fn announce(context: &WorkerContext, own_key: &EphemeralKey, mut majority: i64) -> Result<Option<i64>> {
     let store = &*context.components.store;
     let members = &context.members;
-    let has_lanes = !context.postponed.workspaces().is_empty();
+    let has_lanes = context.postponed.has_waiting();
     store.put(own_key, &majority.to_string(), ANNOUNCED_FOR).await?;
+    let mut is_known = true;
     for other in members.others() {
         let Some(text) = store.get(&cut_off_key(&other)).await? else {
             if has_lanes {
@@ -128,14 +129,17 @@ async fn announce(context: &WorkerContext, own_key: &EphemeralKey, mut majority:
             }
             return Ok(None);
         };
-        // A process of 0.3.0 writes no number.
-        majority += text.parse().unwrap_or(0);
+        match text.parse::<i64>() {
+            Ok(theirs) => majority += theirs,
+            // A process of 0.3.0 writes no number, so nobody knows whether most workspaces are served.
+            Err(_) => is_known = false,
+        }
     }
     members.stand_aside(false, store).await;
     if !context.postponed.is_empty() {
         store.put(&EphemeralKey::egress_outage(), "yes", ANNOUNCED_FOR).await?;
     }
-    Ok(Some(majority))
+    Ok(Some(if is_known { majority } else { 0 }))
 }
 
 fn cut_off_key(member: &str) -> EphemeralKey {
