@@ -296,7 +296,7 @@ config:
   # How long records wait in Redis to share a file of the archive.
   # @schema {$ref: "#/definitions/duration"}
   archive-interval: 60s
-  # Maximum size of the records that wait in Redis while the archive's storage is away.
+  # Maximum size of the records that wait in Redis while the archive's storage is unavailable.
   # @schema {$ref: "#/definitions/size"}
   archive-buffer-bytes: 256MiB
   # How long event ids are remembered to detect duplicates.
@@ -318,7 +318,7 @@ config:
   name-servers: ""
   # URL of an HTTP CONNECT proxy for deliveries, without user and password.
   egress-proxy: ""
-  # When a receiver cannot be reached, try a few others that worked. If they fail too, postpone the attempt.
+  # When a receiver cannot be reached, probe a few others that worked. If they fail too, postpone the attempt.
   egress-controls: true
   # IP addresses or CIDRs that receivers see deliveries come from. The console only shows them.
   # @schema {$ref: "#/definitions/names"}
