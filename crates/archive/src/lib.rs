@@ -66,7 +66,7 @@ pub use self::housekeeping::{Cleaned, Inventory};
 use self::identity::LastCheck;
 use self::listing::Listings;
 use self::notes::KnownErasures;
-pub use self::storage::{Location, Storage};
+pub use self::storage::{DeletedVersion, Location, Storage};
 use self::table::Cache;
 use self::tail::Tails;
 
