@@ -1,11 +1,15 @@
 //! The routes and pages with an archive (contract, section 5, *Archive*). The store keeps next to no history here.
 
+mod completeness;
+mod costs;
+mod damage;
 mod event_log;
 mod fixture;
 mod following;
 mod pages;
 mod privacy;
 mod replays;
+mod states;
 
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;

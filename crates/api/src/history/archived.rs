@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::store::archive::{Archive, AttemptQuery};
+use recadero_core::store::event_state::per_number;
 use recadero_core::store::history::{History, LogReach};
 use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::records::{Attempt, Endpoint};
@@ -131,10 +132,7 @@ impl Service {
         let last_seq = archived.last().map_or(0, |last| last.seq);
         let archived = History::part(archived, after, limit, last_seq);
         history.next = history.next.into_iter().chain(archived.next).min();
-        // The sort is stable, so the store's state wins. It is the later one.
-        history.events.extend(archived.events);
-        history.events.sort_by_key(|event| event.seq);
-        history.events.dedup_by_key(|event| event.seq);
+        history.events = per_number([archived.events, history.events].concat());
         Ok((history, is_incomplete))
     }
 
@@ -144,7 +142,7 @@ impl Service {
         let kept_for = self.policy.archive.unwrap_or_default().retention;
         let kept_for = self.store.workspace(workspace).await?.unwrap_or_default().retention.log_age(kept_for);
         let started_ms = self.store.journal().and_then(|journal| journal.archive_since_ms()).unwrap_or(status.now_ms);
-        let since_ms = started_ms.max(status.now_ms.saturating_sub(millis(kept_for)));
+        let since_ms = started_ms.max(status.now_ms.saturating_sub(millis(kept_for))).max(status.expired_ms + 1);
         let gap = status.last_gap_for(workspace).filter(|gap| gap.until_ms >= since_ms);
         Ok(Some(ArchiveReach {
             since_ms,

@@ -7,7 +7,7 @@ use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::journal::{
     ArchiveLink, ArchivedResend, Erasure, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart, JournalStatus,
-    JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
+    JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, as_resent, replay_room,
 };
 use recadero_core::store::queued_event::QueuedEvent;
 
@@ -57,6 +57,8 @@ impl JournalStore for MemoryStore {
                 set_back_ms: 0,
                 trims: journal.trims,
                 cleaned_ms: journal.cleaned_ms,
+                expired_ms: journal.expired_ms,
+                filed: Some(journal.filed),
             })
         };
         partitions.iter().map(status).collect()
@@ -134,6 +136,10 @@ impl JournalStore for MemoryStore {
         journal.gap.take_if(|gap| Some(*gap) == part.gap);
         journal.erasures.retain(|waiting| part.complete_erasures().all(|stored| stored != waiting));
         journal.trims += 1;
+        journal.filed.position = journal.filed.position.max(position);
+        for (_, erasure) in part.complete_erasures() {
+            journal.filed.erased_ms = journal.filed.erased_ms.max(erasure.at_ms);
+        }
         Ok(())
     }
 
@@ -180,6 +186,11 @@ impl JournalStore for MemoryStore {
         Ok(())
     }
 
+    async fn note_expired(&self, partition: Partition, newest_ms: u64) -> Result<()> {
+        self.lock().journal(partition).expired_ms = newest_ms;
+        Ok(())
+    }
+
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {
         let mut state = self.lock();
         let journal = state.journal_of(workspace);
@@ -209,17 +220,27 @@ impl JournalStore for MemoryStore {
             endpoint.replay = Some(replay.clone());
         }
         let mut ready = Vec::new();
-        for event in &request.events {
+        let were_missed = request.replay.as_ref().is_some_and(|replay| replay.filter.missed);
+        for archived in &request.events {
+            let event = as_resent(archived.clone());
             if request.replay.is_some() || !endpoint.has_resent_event(&event.id) {
-                endpoint.dropped_list.take(&event.id);
-                ready.extend(endpoint.append_again(event.original_seq.unwrap_or(0), event, operation.now_ms));
+                if !were_missed && endpoint.dropped_list.original_seq(&event.id) == event.original_seq {
+                    endpoint.dropped_list.take(&event.id);
+                }
+                ready.extend(endpoint.append_again(archived.original_seq.unwrap_or(0), &event, &mut operation));
             }
-            if request.replay.as_ref().is_some_and(|replay| replay.filter.missed) {
-                let mut event = QueuedEvent { at_ms: operation.now_ms, resend: true, ..event.clone() };
+            if were_missed {
+                let received_ms = Some(event.at_ms);
+                let mut event = QueuedEvent { at_ms: operation.now_ms, resend: true, ..event };
                 event.body.clear();
                 let recipients = vec![(endpoint.id.clone(), endpoint.last_seq)];
-                let record =
-                    || Record::Routed { workspace: workspace.clone(), event, is_first_part: false, recipients };
+                let record = || Record::Routed {
+                    workspace: workspace.clone(),
+                    event,
+                    is_first_part: false,
+                    recipients,
+                    received_ms,
+                };
                 operation.write_journal(workspace, record);
             }
         }

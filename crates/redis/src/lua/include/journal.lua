@@ -5,7 +5,8 @@
 -- e  <workspace> <metadata from `bytes` on>, a line with `<endpoint>:<seq> ` for each recipient, and the body
 -- p  the same for a further part of the event, without the body
 -- a  <workspace>/<endpoint> and the record `numbered_row`
--- d  <workspace>/<endpoint> and the record `drop`
+-- d  <workspace>/<endpoint> and the record `drop`, which `RECORDS_COPIES_MARK` may follow
+-- r  <workspace>/<endpoint> and the record `requeued`
 -- n  nothing
 --
 -- The partition's hash has its state. The first three fields count from the beginning, and never fall:
@@ -13,6 +14,7 @@
 -- journal_bytes                            the size of all elements that were added
 -- journal_removed, journal_removed_bytes   the number and size of those that were trimmed or cut
 -- journal_position, journal_trims          as in `JournalPart` and `JournalStatus`, like `journal_cleaned_ms`
+-- journal_expired_ms, journal_filed_*      as in `JournalStatus`; see `trim_journal.lua`
 -- journal_cuts, journal_cut_until          see `cut_journal_of.lua`
 --@include time chunks
 --@constants JOURNAL_TTL_MS
