@@ -1,26 +1,31 @@
-//! `recadero events`: finds the events of a workspace, and sends one again.
+//! `recadero events`: finds the events of a workspace, and resends or skips one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::bail;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use super::client::{Api, Client, PAGE_SIZE, Record, Refusal, encoded, endpoint_path, with_query, workspace_path};
 use super::output::{self, count, text};
 use super::progress::Progress;
-use crate::command::UsageError;
 use crate::input::flags::{self, Cleaned};
+
+/// The number of endpoints that are read at the same time.
+const ENDPOINTS_AT_ONCE: usize = 4;
 
 const EXAMPLES: &str = "\
 Examples:
-  recadero events list --workspace acme --contact-id 1234 --since 24h   Find the events about an order
+  recadero events list --workspace acme --contains 1234 --since 24h     Find the events about an order
   recadero events show --workspace acme evt-1                           See who got one, and its payload
-  recadero events resend --workspace acme evt-1 --endpoint ep_…         Send it to one endpoint again";
+  recadero events resend --workspace acme evt-1 --endpoint ep_…         Send it to one endpoint again
+  recadero events skip --workspace acme evt-1 --endpoint ep_…           Let the events behind it pass";
 
-/// Find the events of a workspace, and send one again
+/// Find the events of a workspace, and resend or skip one
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
@@ -40,6 +45,11 @@ enum Command {
     ///
     /// With --endpoint, only that one gets it, which needs no archive.
     Resend(Target),
+    /// Drop an event that keeps failing, so that the events behind it can be sent
+    ///
+    /// It is skipped at every endpoint where it is held or waits for a retry, and can be resent later. With --endpoint, it is
+    /// skipped only there, which needs no archive.
+    Skip(Target),
 }
 
 /// List the events of a workspace, newest first
@@ -56,7 +66,10 @@ struct List {
     /// Only events of this contact
     #[arg(long, visible_alias = "contact", value_name = "ID")]
     contact_id: Option<String>,
-    /// Only events received since then: a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago
+    /// Only events with these whole words in a value of their payload, ignoring case; requires the scope payloads:read
+    #[arg(long, value_name = "TEXT", value_parser = search_term, allow_negative_numbers = true)]
+    contains: Option<String>,
+    /// Only events received since then: a time such as 2026-01-31T08:00:00Z, yesterday, or 2h for two hours ago
     #[arg(long, value_name = "TIME", value_parser = flags::time)]
     since: Option<u64>,
     /// Only events received before then
@@ -94,11 +107,38 @@ struct Target {
     api: Api,
 }
 
+#[derive(Default)]
+struct EndpointFacts {
+    url: String,
+    status: String,
+}
+
 impl Target {
     /// The path of the event at an endpoint, or in the log of its workspace.
     fn path(&self, endpoint: Option<&EndpointId>) -> String {
         let owner = endpoint.map_or_else(|| workspace_path(&self.workspace), |id| endpoint_path(&self.workspace, id));
         format!("{owner}/events/{}", encoded(self.event.as_str()))
+    }
+
+    /// Reads today's URL and status of an endpoint. They are empty if the token may not read it.
+    async fn endpoint_facts(&self, client: &Client, id: &EndpointId) -> anyhow::Result<EndpointFacts> {
+        match client.get(&endpoint_path(&self.workspace, id)).await {
+            Ok(endpoint) => Ok(EndpointFacts { url: endpoint.text("url"), status: endpoint.text("status") }),
+            Err(error) if Refusal::has_status(&error, StatusCode::NOT_FOUND) => {
+                Ok(EndpointFacts { url: String::new(), status: "deleted".to_owned() })
+            }
+            Err(error) if Refusal::has_status(&error, StatusCode::FORBIDDEN) => Ok(EndpointFacts::default()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The endpoint that was named, or else those of the event's deliveries that fulfil a condition.
+    async fn endpoints(&self, client: &Client, is_wanted: fn(&Value) -> bool) -> anyhow::Result<BTreeSet<EndpointId>> {
+        if let Some(endpoint) = &self.endpoint {
+            return Ok(BTreeSet::from([endpoint.clone()]));
+        }
+        let wanted = deliveries(&self.logged(client).await?).into_iter().filter(is_wanted);
+        Ok(wanted.map(|delivery| EndpointId::trusted(text(&delivery["endpoint"]))).collect())
     }
 
     /// Reads the event from the log of its workspace.
@@ -114,18 +154,21 @@ fn event_id(text: &str) -> Result<EventId, &'static str> {
     EventId::parse(text.trim()).ok_or("expected 1 to 128 visible ASCII characters")
 }
 
+fn search_term(text: &str) -> Result<String, String> {
+    SearchTerm::new(text).map(|_| text.to_owned()).ok_or(format!("expected 1 to {TERM_CHARS_MAX} characters"))
+}
+
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
         Command::List(options) => super::block_on(list(&options)),
         Command::Show(target) => super::block_on(show(&target)),
         Command::Resend(target) => super::block_on(resend(&target)),
+        Command::Skip(target) => super::block_on(skip(&target)),
     }
 }
 
 async fn list(options: &List) -> anyhow::Result<()> {
-    if options.since.zip(options.until).is_some_and(|(since, until)| until < since) {
-        bail!(UsageError { option: "until", problem: "must be later than --since".to_owned() });
-    }
+    flags::check_period(options.since, options.until)?;
     let (client, progress) = (options.api.client()?, Progress::default());
     let path = format!("{}/events", workspace_path(&options.workspace));
     let (mut rows, mut cursor) = (Vec::new(), None);
@@ -137,6 +180,7 @@ async fn list(options: &List) -> anyhow::Result<()> {
             ("cursor", cursor),
             ("event_type", options.event_type.clone()),
             ("contact_id", options.contact_id.clone()),
+            ("contains", options.contains.clone()),
             ("since", options.since.map(rfc3339)),
             ("until", options.until.map(rfc3339)),
             ("payloads", options.payloads.then(|| "true".to_owned())),
@@ -207,20 +251,19 @@ async fn show(target: &Target) -> anyhow::Result<()> {
     if target.json {
         return output::print(&output::json_lines([&event]));
     }
-    let head = output::fields([
+    let mut head = output::fields([
         ("id", event.text("event_id")),
         ("type", event.text("event_type")),
         ("received", event.text("received_at")),
     ]);
-    let row = |delivery: &Value| {
-        let [endpoint, sequence, reason, at] =
-            ["endpoint", "sequence", "reason", "at"].map(|name| text(&delivery[name]));
-        [endpoint, sequence, state(delivery), reason, at]
-    };
-    let history = match (event.value("attempts"), deliveries(&event)) {
-        (Value::Array(attempts), _) => output::attempts(&attempts),
-        (_, deliveries) if deliveries.is_empty() => format!("{UNWANTED}\n"),
-        (_, deliveries) => output::table(["ENDPOINT", "SEQUENCE", "STATE", "REASON", "AT"], deliveries.iter().map(row)),
+    let history = match &target.endpoint {
+        Some(endpoint) => {
+            let EndpointFacts { url, status } = target.endpoint_facts(&client, endpoint).await?;
+            head.push('\n');
+            head += &output::fields([("state", event.text("state")), ("url", url), ("endpoint status", status)]);
+            output::attempts(event.value("attempts").as_array().map_or(&[], Vec::as_slice))
+        }
+        None => table_of_deliveries(target, &client, &event).await?,
     };
     let payload = match event.raw("payload") {
         Some(payload) => output::printable(payload),
@@ -230,35 +273,70 @@ async fn show(target: &Target) -> anyhow::Result<()> {
     output::print(&format!("{head}\n{history}\n{payload}\n"))
 }
 
+async fn table_of_deliveries(target: &Target, client: &Client, event: &Record) -> anyhow::Result<String> {
+    let row = async |delivery: Value| {
+        let [endpoint, sequence, reason, at] =
+            ["endpoint", "sequence", "reason", "at"].map(|name| text(&delivery[name]));
+        let facts = target.endpoint_facts(client, &EndpointId::trusted(endpoint.as_str())).await?;
+        anyhow::Ok([endpoint, sequence, state(&delivery), reason, at, facts.status, facts.url])
+    };
+    let rows: Vec<_> = stream::iter(deliveries(event)).map(row).buffered(ENDPOINTS_AT_ONCE).try_collect().await?;
+    if rows.is_empty() {
+        return Ok(format!("{UNWANTED}\n"));
+    }
+    Ok(output::table(["ENDPOINT", "SEQUENCE", "STATE", "REASON", "AT", "ENDPOINT STATUS", "CURRENT URL"], rows))
+}
+
 async fn resend(target: &Target) -> anyhow::Result<()> {
     let client = target.api.client()?;
-    let mut endpoints = Vec::from_iter(target.endpoint.clone());
-    if endpoints.is_empty() {
-        let deliveries = deliveries(&target.logged(&client).await?);
-        endpoints.extend(deliveries.iter().map(|delivery| EndpointId::trusted(text(&delivery["endpoint"]))));
-        endpoints.sort();
-        endpoints.dedup();
-    }
+    let endpoints = target.endpoints(&client, |_| true).await?;
     if endpoints.is_empty() {
         bail!("no endpoint got this event; `recadero endpoints replay --archive --missed` sends such events");
     }
+    post_to_each(target, &client, &endpoints, "resend", "resent").await
+}
+
+async fn skip(target: &Target) -> anyhow::Result<()> {
+    let client = target.api.client()?;
+    let endpoints = target.endpoints(&client, |delivery| delivery["state"] == "waiting").await?;
+    if endpoints.is_empty() {
+        bail!("the event is not waiting at any endpoint; to skip a resent copy of a delivered event, use --endpoint");
+    }
+    post_to_each(target, &client, &endpoints, "skip", "skipped").await
+}
+
+/// Posts an action for the event at each endpoint, and prints `done` for it. A refusal does not stop the others.
+async fn post_to_each(
+    target: &Target,
+    client: &Client,
+    endpoints: &BTreeSet<EndpointId>,
+    action: &str,
+    done: &str,
+) -> anyhow::Result<()> {
     let mut failed = 0;
-    for endpoint in &endpoints {
-        match client.post(&format!("{}/resend", target.path(Some(endpoint))), &json!({})).await {
-            Ok(resent) if target.json => {
-                output::print(&output::json_lines([&resent.with("endpoint", endpoint.as_str())]))?
+    for endpoint in endpoints {
+        match client.post(&format!("{}/{action}", target.path(Some(endpoint))), &json!({})).await {
+            Ok(response) if target.json => {
+                output::print(&output::json_lines([&response.with("endpoint", endpoint.as_str())]))?
             }
-            Ok(_) => output::print(&format!("{endpoint}: resent\n"))?,
+            Ok(_) => output::print(&format!("{endpoint}: {done}\n"))?,
             Err(error) if endpoints.len() == 1 => return Err(error),
             Err(error) => {
                 failed += 1;
                 eprintln!("{endpoint}: {error}");
+                continue;
             }
+        }
+        if target.endpoint_facts(client, endpoint).await.is_ok_and(|facts| facts.status == "disabled") {
+            eprintln!(
+                "note: the endpoint is disabled; to send its events, run `recadero endpoints enable --workspace '{}' {endpoint}`",
+                target.workspace
+            );
         }
     }
     if failed > 0 {
         bail!(
-            "the event was not resent to {failed} of {} endpoints; to try one again, use --endpoint",
+            "the event was not {done} at {failed} of {} endpoints; to try one again, use --endpoint",
             endpoints.len()
         );
     }

@@ -4,10 +4,14 @@ use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command};
-use recadero_core::clock::{Clock, millis};
+use recadero_core::clock::{Clock, HOUR_MS, millis, rfc3339};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::parsing::input::typed::{choice, clean, trim, unquoted};
 use url::Url;
+
+use crate::command::UsageError;
+
+const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// A value without margins, invisible characters and the quotation marks around it. Not for secrets and free text.
 pub fn cleaned(text: &str) -> String {
@@ -57,12 +61,35 @@ pub fn endpoint(text: &str) -> Result<EndpointId, &'static str> {
         .ok_or("expected an id such as ep_…, as `recadero endpoints list` shows it")
 }
 
-/// Parses a time into Unix milliseconds. A duration stands for that long ago.
+/// Parses a time into Unix milliseconds. A duration stands for that long ago, and a day for its beginning in UTC.
 pub fn time(text: &str) -> Result<u64, String> {
     let text = cleaned(text);
-    let age = crate::config::parse_duration(&text).map(|age| Clock::system().unix_ms().saturating_sub(millis(age)));
-    recadero_api::request::time::parse(&text)
-        .or_else(|sentence| age.ok_or(format!("{sentence}, or as an age such as 24h")))
+    let now_ms = Clock::system().unix_ms();
+    let age_ms = match text.to_ascii_lowercase().as_str() {
+        "now" => Some(0),
+        "today" => Some(now_ms % DAY_MS),
+        "yesterday" => Some(now_ms % DAY_MS + DAY_MS),
+        _ => crate::config::parse_duration(&text).map(millis),
+    };
+    recadero_api::request::time::parse(&text).or_else(|sentence| {
+        let at_ms = age_ms.map(|age_ms| now_ms.saturating_sub(age_ms));
+        at_ms.ok_or(format!("{sentence}, or as an age such as 24h, or as today or yesterday"))
+    })
+}
+
+/// Refuses a period of `--since` and `--until` in which nothing can have happened.
+pub fn check_period(since_ms: Option<u64>, until_ms: Option<u64>) -> Result<(), UsageError> {
+    let since_ms = since_ms.unwrap_or(0);
+    if until_ms.is_none_or(|until_ms| since_ms < until_ms) {
+        return Ok(());
+    }
+    let mut problem = "must be later than --since".to_owned();
+    if until_ms == Some(since_ms) && since_ms.is_multiple_of(DAY_MS) {
+        let next = rfc3339(since_ms + DAY_MS);
+        let day = next.split('T').next().unwrap_or_default();
+        problem = format!("{problem}, because a day stands for its beginning; for that whole day, use --until {day}");
+    }
+    Err(UsageError { option: "until", problem })
 }
 
 /// A token for the API, as a person has given it.

@@ -1,11 +1,13 @@
 //! The routes and pages with an archive (contract, section 5, *Archive*). The store keeps next to no history here.
 
+mod contains;
 mod event_log;
 mod fixture;
 mod following;
 mod pages;
 mod privacy;
 mod replays;
+mod send_again;
 
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;

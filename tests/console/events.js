@@ -116,11 +116,9 @@ module.exports = (shared) => describe("events", { concurrency: false }, () => {
 
     it("users can resend stored events in their original order", async () => {
         const before = receiver.requests.length;
-        await user.open(`${endpointPath}/dropped`);
-        await page.locator("summary").filter({ hasText: "Resend events" }).click();
-        await page.locator("#state").selectOption({ label: "Delivered events that are still stored" });
+        await user.open(`${endpointPath}/attempts?outcome=delivered`);
         await user.checkPage("resend-form");
-        await page.getByRole("button", { name: "Resend events" }).click();
+        await page.getByRole("button", { name: "Send again" }).click();
         await page.getByRole("heading", { name: "Resend 4 events?" }).waitFor();
         await user.checkPage("resend-confirmation");
         await page.getByRole("button", { name: "Resend" }).click();

@@ -87,9 +87,11 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
         await until("event two to be dropped", async () => (await dropped()).some(({ event_id }) => event_id === "two"));
         receiver.status = 200;
         await user.open(`${endpointPath}/dropped`);
-        await page.locator("summary").filter({ hasText: "Resend events" }).click();
-        await page.getByLabel("Received since").fill("2020-01-01T00:00:01");
-        await page.getByRole("button", { name: "Resend events" }).click();
+        await page.locator("summary").filter({ hasText: "More filters" }).click();
+        await page.getByLabel("Dropped since").fill("2020-01-01T00:00:01");
+        await page.getByRole("button", { name: "Filter" }).click();
+        await page.waitForURL(/since=2020/);
+        await page.getByRole("button", { name: "Send again" }).click();
         await page.getByRole("heading", { name: /Resend \d events?/ }).waitFor();
         await user.checkPage("no-javascript-resend");
         await page.getByRole("button", { name: "Resend" }).click();

@@ -200,3 +200,67 @@ async fn events_are_listed_shown_and_resent_within_the_scopes_of_a_token() {
     printed(&dev, &format!("endpoints replay --workspace acme {first} --archive --missed --since 1h --wait")).await;
     assert_eq!(receiver.wait_for(6, TIMEOUT).await[5].header("webhook-id"), Some("unwanted"));
 }
+
+#[tokio::test]
+async fn an_order_is_found_by_its_payload_and_the_term_is_in_no_log() {
+    let dev = start_empty(&PRESET, &[("RECADERO_LOG", "trace")]).await;
+    post_event(&dev, r#"{"event_type":"order.paid","event_id":"other","order":{"id":51234}}"#).await;
+    post_event(&dev, r#"{"event_type":"order.paid","event_id":"wanted","order":{"id":1234}}"#).await;
+    let list = async |options: &str| objects(&dev, &format!("events list --workspace acme {options}")).await;
+    until("both events are in the log", TIMEOUT, async || list("--since yesterday").await.len() == 2).await;
+    let found = list("--contains 1234").await;
+    assert_eq!(Vec::from_iter(found.iter().map(|event| &event["event_id"])), ["wanted"]);
+    assert!(list("--until yesterday").await.is_empty() && list("--contains zanzibar").await.is_empty());
+    assert!(!dev.log().contains("zanzibar") && !dev.metrics().await.contains("zanzibar"));
+
+    for command in ["events list", "endpoints replay ep_1"] {
+        let line = format!("{command} --workspace acme --since 2026-01-31 --until 2026-01-31");
+        let (status, refusal) = run_as(&dev, ADMIN_TOKEN, &line).await;
+        assert!(status == 2 && refusal.contains("for that whole day, use --until 2026-02-01"), "{refusal}");
+    }
+}
+
+#[tokio::test]
+async fn a_held_event_is_shown_with_its_endpoints_and_skipped() {
+    let dev = start_empty(&PRESET, &[("RECADERO_RETRY_DELAYS", "1ms")]).await;
+    let receiver = Receiver::start(|request| match (request.path.as_str(), request.header("webhook-id")) {
+        ("/picky", Some("bad")) => Response::status(422),
+        _ => Response::ok(),
+    })
+    .await;
+    let url = format!("{}/picky", receiver.url());
+    let picky = connect(&dev, "acme", &url).await;
+    let other = connect(&dev, "acme", &receiver.url()).await;
+    publish(&dev, "acme", "bad").await;
+    until_endpoints(&dev, "acme", |it| it["status"] == "disabled" || it["last_attempt"]["outcome"] == "delivered")
+        .await;
+    call(&dev, "DELETE", &format!("/v1/workspaces/acme/endpoints/{other}"), Value::Null).await;
+    publish(&dev, "acme", "good").await;
+
+    let shown = printed(&dev, "events show --workspace acme bad").await;
+    for words in [&[picky.as_str(), "waiting", "disabled", &url][..], &[&other, "delivered", "deleted"]] {
+        assert!(shown.lines().any(|line| words.iter().all(|word| line.contains(word))), "{shown}");
+    }
+    assert!(printed(&dev, &format!("events show --workspace acme bad --endpoint {picky}")).await.contains(&url));
+
+    let skipped = printed(&dev, "events skip --workspace acme bad").await;
+    assert!(skipped.contains(&format!("{picky}: skipped\n")) && skipped.contains("endpoints enable"), "{skipped}");
+    printed(&dev, &format!("endpoints enable --workspace acme {picky}")).await;
+    assert_eq!(receiver.wait_for(4, TIMEOUT).await[3].header("webhook-id"), Some("good"));
+    for (options, reason) in [(String::new(), "not waiting"), (format!(" --endpoint {picky}"), "not in the queue")] {
+        let (status, refusal) = run_as(&dev, ADMIN_TOKEN, &format!("events skip --workspace acme bad{options}")).await;
+        assert!(status == 1 && refusal.contains(reason), "{refusal}");
+    }
+}
+
+#[tokio::test]
+async fn a_replay_says_what_to_type_if_the_archive_has_more() {
+    let (dev, receiver) = (start_empty(&PRESET, &[("RECADERO_LOG_PAYLOADS", "0")]).await, Receiver::ok().await);
+    let id = connect(&dev, "acme", &receiver.url()).await;
+    post_event(&dev, r#"{"event_type":"order.paid","contact":{"id":7}}"#).await;
+    until_endpoints(&dev, "acme", |endpoint| endpoint["last_attempt"]["outcome"] == "delivered").await;
+    let line = format!("endpoints replay --workspace acme {id} --contact-id 7 --wait");
+    let advice = printed(&dev, &line).await;
+    let options = advice.split_once("the archive has more of these events (1); to send all, use ").expect(&advice).1;
+    assert!(printed(&dev, &format!("{line} {}", options.trim())).await.contains("done, 1 of 1 resent"));
+}

@@ -20,6 +20,7 @@ use recadero_core::store::records::{Config, Workspace};
 use tokio::runtime::Handle;
 use uuid::Uuid;
 
+use crate::access::auth::Proof;
 use crate::access::operations::Operation;
 use crate::{Caller, Code, Problem, Service};
 
@@ -181,6 +182,19 @@ impl Service {
     /// Records that someone signed in to the console.
     pub async fn record_sign_in(&self, caller: &Caller) {
         self.record_audit(caller.workspace(), &new_entry(caller, true, AuditAction::SignedIn)).await;
+    }
+
+    /// Records that someone searches the payloads of a workspace. The entry does not say for what.
+    pub(crate) async fn record_search(self: &Arc<Self>, workspace: &WorkspaceId, reader: Proof<'_>) {
+        let entry = new_entry(reader.actor(), reader.is_console(), AuditAction::PayloadRead);
+        let pending = Pending {
+            service: Arc::clone(self),
+            workspace: Some(workspace.clone()),
+            entry: Some(entry),
+            details: Arc::default(),
+            runtime: Handle::current(),
+        };
+        pending.finish().await;
     }
 
     async fn record_audit(&self, workspace: Option<&WorkspaceId>, entry: &AuditEntry) {

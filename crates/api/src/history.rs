@@ -8,7 +8,10 @@ pub mod attempts;
 pub mod dropped;
 pub(crate) mod event_log;
 #[doc(hidden)]
+pub mod event_search;
+#[doc(hidden)]
 pub mod events;
+pub(crate) mod log_extent;
 pub(crate) mod queue;
 #[doc(hidden)]
 pub mod replays;

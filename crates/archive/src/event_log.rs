@@ -131,7 +131,8 @@ pub async fn descending(view: View<'_>, query: &EventQuery) -> Result<EventPage>
 
 async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Result<Listed> {
     let direction = if query.is_ascending { Direction::Forward } else { Direction::Backward };
-    let EventQuery { contact, with_payloads, .. } = *query;
+    let contact = query.contact;
+    let with_payloads = query.with_payloads || query.contains.is_some();
     let mut walk = Walk::new(view, Wanted { direction, positions, period: query.period(), contact, with_payloads });
     let mut listed = Listed::default();
     let mut bytes = 0;
@@ -140,11 +141,15 @@ async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Res
         if walk.is_spent() && listed.last.is_some() {
             return Ok(Listed { has_more: true, has_stopped_early: !is_full, ..listed });
         }
-        if let Some(event) = examined.event
+        if let Some(mut event) = examined.event
             && query.event_type.as_ref().is_none_or(|wanted| wanted == event.event_type.as_str())
+            && query.contains.as_ref().is_none_or(|term| term.is_in(&event.body))
         {
             if is_full || bytes >= PAGE_BYTES_MAX {
                 return Ok(Listed { has_more: true, ..listed });
+            }
+            if !query.with_payloads {
+                event.body = Default::default();
             }
             bytes += event.body.len();
             listed.events.push((examined.position, event));

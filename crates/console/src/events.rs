@@ -10,6 +10,7 @@ pub(crate) mod found;
 pub(crate) mod queue;
 pub(crate) mod replay_progress;
 pub(crate) mod retries;
+pub(crate) mod send_again;
 mod views;
 pub(crate) mod workspace_event;
 pub(crate) mod workspace_events;

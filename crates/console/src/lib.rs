@@ -48,6 +48,7 @@ pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
         .merge(events::workspace_events::routes())
         .merge(events::workspace_event::routes())
         .merge(events::dropped::routes())
+        .merge(events::send_again::routes())
         .merge(events::replay_progress::routes())
         .merge(webhooks::actions::routes())
         .merge(webhooks::enable::routes())

@@ -2,5 +2,7 @@
 
 pub mod input;
 pub mod mail_address;
+#[doc(hidden)]
+pub mod search_term;
 pub mod search_text;
 pub mod text;

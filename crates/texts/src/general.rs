@@ -36,7 +36,10 @@ macro_rules! replace {
 
 replace! {
     event_list.contact { en: "Subject", es: "Sujeto" }
-    workspace_events.field { en: "Event ID or subject ID", es: "ID de evento o de sujeto" }
+    workspace_events.field {
+        en: "Event ID or subject ID, or text in the body",
+        es: "ID de evento o de sujeto, o texto del cuerpo",
+    }
     workspace_events.unwanted_kept {
         en: "It also has those that no webhook wanted, from the day on which we began to keep them.",
         es: "También contiene los que ningún webhook pedía, desde que empezamos a conservarlos.",
@@ -64,11 +67,11 @@ replace! {
     endpoint_form.lanes_hint {
         en: |lanes_max| format!(
             "With 1, all events arrive in order, one at a time. With more, events about different subjects, such as two \
-             users or two orders, are sent at the same time, and those about each subject stay in order. Up to {lanes_max}."
+             users, are sent at the same time, and those about each subject stay in order. Up to {lanes_max}."
         ),
         es: |lanes_max| format!(
-            "Con 1, todos los eventos llegan en orden, de uno en uno. Con más, los de sujetos distintos, como dos usuarios \
-             o dos pedidos, se envían a la vez y los de cada sujeto siguen en orden. Hasta {lanes_max}."
+            "Con 1, todos los eventos llegan en orden, de uno en uno. Con más, los de sujetos distintos, como dos usuarios, \
+             se envían a la vez y los de cada sujeto siguen en orden. Hasta {lanes_max}."
         ),
     }
     endpoint_form.subject {
@@ -115,7 +118,6 @@ replace! {
              webhook, o el ID de un espacio de trabajo, un webhook o un evento. Para el sujeto de los eventos, pon \
              delante el ID del espacio de trabajo: acme 12345.",
     }
-    search.in_logs { en: "Events with this event ID or subject ID", es: "Eventos con este ID de evento o de sujeto" }
     search.search_logs {
         en: "Find events with this event ID or subject ID",
         es: "Buscar eventos con este ID de evento o de sujeto",

@@ -2,7 +2,6 @@
 
 use std::io::{self, BufWriter, Write};
 
-use anyhow::bail;
 use recadero_api::history::attempts::AttemptView;
 use recadero_archive::{Error, Exported, Selection};
 use recadero_core::clock::{Clock, millis, rfc3339};
@@ -12,7 +11,6 @@ use serde_json::{Value, json};
 
 use crate::cli::block_on;
 use crate::cli::progress::Progress;
-use crate::command::UsageError;
 use crate::config::StoredDataOptions;
 use crate::input::flags;
 
@@ -67,9 +65,7 @@ impl Totals {
 
 pub fn run(options: Options) -> anyhow::Result<()> {
     let period = options.since.unwrap_or(0)..options.until.unwrap_or(u64::MAX);
-    if period.is_empty() {
-        bail!(UsageError { option: "until", problem: "must be later than --since".to_owned() });
-    }
+    flags::check_period(options.since, options.until)?;
     let selection = Selection { period, workspace: options.workspace };
     block_on(async {
         let (archive, settings, policy) = super::open(&options.data).await?;

@@ -44,7 +44,7 @@ pub struct Options {
 
 #[derive(clap::Args, Clone)]
 struct Selection {
-    /// Events received since then: a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago
+    /// Events received since then: a time such as 2026-01-31T08:00:00Z, yesterday, or 2h for two hours ago
     #[arg(long, value_name = "TIME", value_parser = flags::time)]
     since: Option<u64>,
     /// Events received before then
@@ -70,14 +70,8 @@ struct Selection {
     missed: bool,
 }
 
-impl Selection {
-    /// Whether it asks the store for the delivered events of a period, of which that keeps few.
-    fn may_reach_beyond_store(&self) -> bool {
-        self.since.is_some() && !self.archive && self.reason.is_none() && self.state.as_deref() != Some("dropped")
-    }
-}
-
 pub async fn run(options: Options) -> anyhow::Result<()> {
+    flags::check_period(options.selection.since, options.selection.until)?;
     let client = options.target.api.client()?;
     let path = format!("{}/replay", options.target.path());
     let mut replay = match options.cancel {
@@ -91,13 +85,14 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     {
         eprintln!("warning: the endpoint is {}, so the replay waits until it is enabled", endpoint.text("status"));
     }
+    let advice = advice(&replay);
     if options.wait {
         replay = wait(&client, &path, replay).await?;
     }
     output::warn_of_gaps(&replay);
     output::print(&if options.target.json { output::json_lines([&replay]) } else { describe(&replay) + "\n" })?;
-    if options.selection.may_reach_beyond_store() && !options.target.json {
-        eprintln!("note: of the delivered events, this has only the latest; --archive has all of a period");
+    if let Some(advice) = advice {
+        eprintln!("note: {advice}");
     }
     if options.wait && replay.text("state") == "cancelled" {
         bail!("the replay was cancelled");
@@ -112,6 +107,16 @@ pub fn describe(replay: &Record) -> String {
         "" => format!("{matched} to resend (dry run)"),
         state => format!("{state}, {resent} of {matched} resent"),
     }
+}
+
+/// What to type, if the service says that the archive reaches further back.
+fn advice(replay: &Record) -> Option<String> {
+    replay.raw("archive_since")?;
+    let fact = match replay.raw("archive_matched") {
+        Some(matched) => format!("the archive has more of these events ({matched})"),
+        None => "this has only the latest events, and the archive reaches further back".to_owned(),
+    };
+    Some(format!("{fact}; to send all, use --archive --since {}", replay.text("archive_since")))
 }
 
 fn request(selection: &Selection, dry_run: bool) -> Value {

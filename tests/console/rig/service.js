@@ -24,6 +24,18 @@ class Service {
         return new Service(url, token, [dev]);
     }
 
+    /** Starts the README's service, `recadero dev --empty --preset general`. */
+    static async empty() {
+        const [httpPort, opsPort] = await freePorts(2);
+        const dev = new Process("dev", [BINARY, "dev", "--empty", "--preset", "general"], {
+            RECADERO_HTTP_ADDR: `127.0.0.1:${httpPort}`,
+            RECADERO_OPS_ADDR: `127.0.0.1:${opsPort}`,
+            RECADERO_ADMIN_TOKENS: ADMIN_TOKEN,
+        });
+        await until("dev to be ready", async () => (await fetch(`http://127.0.0.1:${opsPort}/readyz`)).ok);
+        return new Service(`http://127.0.0.1:${httpPort}`, ADMIN_TOKEN, [dev]);
+    }
+
     /** Starts `recadero serve`. `variables` are additional environment variables, and `ofRedis` those of Redis. */
     static async serve(variables = {}, ofRedis = {}) {
         const [amqpPort, redisPort, httpPort, opsPort] = await freePorts(4);

@@ -161,6 +161,28 @@ pub enum Proof<'a> {
     Session(&'a Session),
 }
 
+impl<'a> Proof<'a> {
+    /// Whose access the request has. An administrator who sees the console as a customer has the customer's.
+    pub(crate) fn access(self) -> &'a Caller {
+        match self {
+            Self::Token(caller) => caller,
+            Self::Session(session) => session.access(),
+        }
+    }
+
+    /// Whom the audit log names.
+    pub(crate) fn actor(self) -> &'a Caller {
+        match self {
+            Self::Token(caller) => caller,
+            Self::Session(session) => &session.caller,
+        }
+    }
+
+    pub(crate) fn is_console(self) -> bool {
+        matches!(self, Self::Session(_))
+    }
+}
+
 /// Runs an operation for a request of the API or the console: checks access, adds the [`Caller`] to the request, and
 /// records what it does. This is done here, and not in the handlers, so that no route can forget it.
 pub async fn perform(
@@ -170,15 +192,9 @@ pub async fn perform(
     mut request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
-    // An administrator who sees the console as a customer has the customer's access, and is recorded as an administrator.
-    let (access, actor) = match proof {
-        Proof::Token(caller) => (caller, caller),
-        Proof::Session(session) => (session.access(), &session.caller),
-    };
-    operation.check(access)?;
-    request.extensions_mut().insert(access.clone());
-    let is_console = matches!(proof, Proof::Session(_));
-    Ok(audit::record(service, operation, actor, is_console, request, next).await)
+    operation.check(proof.access())?;
+    request.extensions_mut().insert(proof.access().clone());
+    Ok(audit::record(service, operation, proof.actor(), proof.is_console(), request, next).await)
 }
 
 /// The middleware before every route of the API. Responds with 401 without a valid token.

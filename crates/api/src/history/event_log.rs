@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::archive::Archive;
 use recadero_core::store::event_log::{Delivery, EventPage, EventQuery, LogCursor, LoggedEvent};
@@ -15,6 +16,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+use crate::access::auth::Proof;
 use crate::access::scopes::Scopes;
 use crate::history::attempts::{GapView, time_span};
 use crate::request::page::{PageParams, Params, TimeSpanParams, encode_cursor};
@@ -24,7 +26,10 @@ use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
 /// How often the followers of a workspace can ask for a page.
 const FOLLOWING: Rate = Rate { per_second: 20, burst: 100 };
 
-/// The lists that a caller reads with payloads leave one audit entry in this many seconds.
+/// How many pages of a workspace's payloads can be searched. The burst covers a million events.
+const SEARCHING: Rate = Rate { per_second: 2, burst: 60 };
+
+/// The lists that a caller reads with payloads leave one audit entry in this many seconds, and so do the searches.
 const AUDITED_EVERY_SECONDS: u32 = 10 * 60;
 
 const UNROUTED_NOT_KEPT: &str =
@@ -35,16 +40,32 @@ const UNROUTED_KEPT_TODAY: &str =
 
 const PLAN_KEEPS_NOTHING: &str = "the workspace's plan does not include webhooks, so its events are not kept";
 
+const PAYLOADS_NOT_KEPT: &str = "the workspace does not keep payloads, so `contains` finds nothing";
+
 /// What the readers of event logs have used of their limits.
 pub struct EventLogLimits {
     following: RateLimiter<WorkspaceId>,
-    /// By the kind of the caller and the name of its token, as the audit log has them.
-    audited: RateLimiter<(WorkspaceId, std::mem::Discriminant<Caller>, Option<String>)>,
+    searching: RateLimiter<WorkspaceId>,
+    audited: RateLimiter<AuditedRead>,
+}
+
+/// The reads of payloads that share an audit entry.
+#[derive(PartialEq, Eq, Hash)]
+struct AuditedRead {
+    workspace: WorkspaceId,
+    actor: std::mem::Discriminant<Caller>,
+    token_name: Option<String>,
+    is_console: bool,
+    is_search: bool,
 }
 
 impl Default for EventLogLimits {
     fn default() -> Self {
-        Self { following: RateLimiter::new(FOLLOWING), audited: RateLimiter::new(Rate { per_second: 1, burst: 1 }) }
+        Self {
+            following: RateLimiter::new(FOLLOWING),
+            searching: RateLimiter::new(SEARCHING),
+            audited: RateLimiter::new(Rate { per_second: 1, burst: 1 }),
+        }
     }
 }
 
@@ -118,9 +139,14 @@ pub struct EventPageView {
     /// How far back the log reaches.
     #[schema(format = DateTime)]
     kept_since: String,
+    /// With `contains`, how far back this page and those before it have searched. Absent with `order=asc`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    searched_since: Option<String>,
     /// Whether events that no endpoint gets are kept today.
     keeps_unrouted: bool,
-    /// What the log lacks, in a sentence. Present if `keeps_unrouted` is false, and if a list is empty because of the plan.
+    /// What the log lacks, in a sentence. Present if `keeps_unrouted` is false, and if a list is empty because of the plan
+    /// or because `contains` has no payloads to search.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     note: Option<&'static str>,
@@ -162,6 +188,8 @@ impl From<Delivery> for DeliveryView {
 /// A page examines a bounded number of events. With a filter, it can have fewer items than `limit`, or none, and still have a
 /// `next_cursor`.
 ///
+/// `contains` searches the payloads. A workspace can ask for 60 such pages at once, and then for 2 per second.
+///
 /// To follow the log, set `order=asc`. Each page then has a `next_cursor`, which later returns the events that have come since.
 /// A workspace can ask for 20 such pages per second. Above this limit, the response is 429 `rate_limited`.
 #[utoipa::path(
@@ -176,6 +204,9 @@ impl From<Delivery> for DeliveryView {
         ("event_type" = Option<String>, Query, nullable = false, pattern = "^[^*,]*$",
             description = "Only return events of this type."),
         ("contact_id" = Option<String>, Query, nullable = false, description = "Only return events of this contact."),
+        ("contains" = Option<String>, Query, nullable = false, max_length = 256,
+            description = "Only return events with this text in a value of their payload, as whole words and ignoring case. \
+                `1234` finds `1234` and `\"order-1234\"`, but not `51234`. This needs the scope `payloads:read`."),
         ("order" = Option<String>, Query, nullable = false, pattern = "^(asc|desc)?$",
             description = "`desc` for the newest event first, or `asc` for the oldest. Defaults to `desc`."),
         ("payloads" = Option<bool>, Query, nullable = false,
@@ -199,20 +230,26 @@ pub async fn list(
         let detail = "this token lacks the scope payloads:read, which a list with payloads needs";
         return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
     }
-    let page = service.workspace_events(&workspace, &query).await?;
+    let reader = Proof::Token(&caller);
+    let is_search = query.contains.is_some();
+    let page = if is_search {
+        service.search_payloads(&workspace, reader, &query).await?
+    } else {
+        service.workspace_events(&workspace, &query).await?
+    };
     let data: Vec<_> = page.events.into_iter().map(|event| LoggedEventView::new(event, query.with_payloads)).collect();
-    if data.iter().any(LoggedEventView::has_payload) {
-        let reader = (workspace.clone(), std::mem::discriminant(&caller), caller.token_name().map(str::to_owned));
-        let audited = &service.limiters.event_log.audited;
-        if audited.try_consume(reader, AUDITED_EVERY_SECONDS, service.clock.monotonic()).is_ok() {
-            audit::describe(|details| details.is_void = false);
-        }
+    if !is_search && data.iter().any(LoggedEventView::has_payload) && service.is_audit_due(&workspace, reader, &query) {
+        audit::describe(|details| details.is_void = false);
     }
     let keeps_unrouted = service.keeps_unrouted_events();
     let mut note = (!keeps_unrouted).then_some(UNROUTED_NOT_KEPT);
     if data.is_empty() && !query.is_ascending && keeps_unrouted && !service.workspace(&workspace).await?.is_entitled {
         note = Some(PLAN_KEEPS_NOTHING);
     }
+    if data.is_empty() && is_search && !service.logs_payloads(&workspace).await? {
+        note = Some(PAYLOADS_NOT_KEPT);
+    }
+    let searched_since_ms = page.next.map_or(page.kept_since_ms.max(query.period().start), |next| next.at_ms);
     Ok(Json(EventPageView {
         data,
         next_cursor: page.next.map(|cursor| encode_cursor(&cursor.to_string())),
@@ -222,6 +259,7 @@ pub async fn list(
         gaps: page.gaps.into_iter().map(GapView::from).collect(),
         cursor_expired: page.has_expired,
         kept_since: rfc3339(page.kept_since_ms),
+        searched_since: (is_search && !query.is_ascending).then(|| rfc3339(searched_since_ms)),
         keeps_unrouted,
         note,
     }))
@@ -276,14 +314,27 @@ async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<Str
 }
 
 fn read_query(service: &Service, params: &Params) -> Result<EventQuery, Problem> {
-    params.allow_only(&["limit", "cursor", "event_type", "contact_id", "since", "until", "order", "payloads"])?;
+    params.allow_only(&[
+        "limit",
+        "cursor",
+        "event_type",
+        "contact_id",
+        "contains",
+        "since",
+        "until",
+        "order",
+        "payloads",
+    ])?;
     if params.get("event_type").is_some_and(|name| name.contains(['*', ','])) {
         return Err(Problem::with_field(Code::InvalidQuery, "event_type", "has a wildcard or a comma; name one type"));
     }
     let (since_ms, until_ms) = time_span(params)?;
+    let invalid_term =
+        || Problem::with_field(Code::InvalidQuery, "contains", format!("must have 1 to {TERM_CHARS_MAX} characters"));
     Ok(EventQuery {
         event_type: params.event_type(&service.event_types).map(str::to_owned),
         contact: params.get("contact_id").map(ContactHash::of),
+        contains: params.get("contains").map(|text| SearchTerm::new(text).ok_or_else(invalid_term)).transpose()?,
         since_ms,
         until_ms,
         cursor: params.cursor(LogCursor::parse)?,
@@ -305,6 +356,34 @@ impl Service {
         Ok(archive.logged_events(workspace, query).await?)
     }
 
+    /// Returns a page for a query with `contains`. Even an empty one tells something about the payloads, so every search
+    /// needs their scope and is audited.
+    pub(crate) async fn search_payloads(
+        self: &Arc<Self>,
+        workspace: &WorkspaceId,
+        reader: Proof<'_>,
+        query: &EventQuery,
+    ) -> Result<EventPage, Problem> {
+        if !reader.access().has(Scopes::PAYLOADS_READ) {
+            let detail = "this token lacks the scope payloads:read, which `contains` needs";
+            return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
+        }
+        self.event_log()?;
+        if self.limiters.event_log.searching.try_consume(workspace.clone(), 1, self.clock.monotonic()).is_err() {
+            let detail = "this workspace searches its payloads too often; wait a second, and narrow the period";
+            return Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(1)));
+        }
+        if self.is_audit_due(workspace, reader, query) {
+            self.record_search(workspace, reader).await;
+        }
+        self.workspace_events(workspace, query).await
+    }
+
+    /// Whether the log has the payloads of a workspace's events.
+    pub async fn logs_payloads(&self, workspace: &WorkspaceId) -> Result<bool, Problem> {
+        Ok(self.has_archive() && !self.workspace(workspace).await?.record.retention.deletes_payloads)
+    }
+
     /// Returns the latest event with an id, with its payload. The caller checks who may read that.
     pub async fn workspace_event(&self, workspace: &WorkspaceId, id: &EventId) -> Result<Option<LoggedEvent>, Problem> {
         Ok(self.event_log()?.logged_event(workspace, id).await?)
@@ -320,6 +399,18 @@ impl Service {
     /// Whether the log also gets the events that no endpoint got.
     pub fn keeps_unrouted_events(&self) -> bool {
         self.has_archive() && self.policy.keeps_unrouted_events() && self.store.format() >= FORMAT_EVENT_LOG
+    }
+
+    /// Whether a read of payloads is the first of its kind in [`AUDITED_EVERY_SECONDS`].
+    fn is_audit_due(&self, workspace: &WorkspaceId, reader: Proof<'_>, query: &EventQuery) -> bool {
+        let read = AuditedRead {
+            workspace: workspace.clone(),
+            actor: std::mem::discriminant(reader.actor()),
+            token_name: reader.actor().token_name().map(str::to_owned),
+            is_console: reader.is_console(),
+            is_search: query.contains.is_some(),
+        };
+        self.limiters.event_log.audited.try_consume(read, AUDITED_EVERY_SECONDS, self.clock.monotonic()).is_ok()
     }
 
     fn event_log(&self) -> Result<&dyn Archive, Problem> {

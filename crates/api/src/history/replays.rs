@@ -1,5 +1,7 @@
 //! Replays: resend many events of an endpoint, a few at a time. The deliverers do the work.
 
+mod source;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -19,6 +21,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
+use self::source::FurtherBack;
+pub use self::source::{LeftOut, ReplayPlan};
 use crate::document::schemas;
 use crate::history::attempts::GapView;
 use crate::request::body::{Body, object};
@@ -80,7 +84,7 @@ enum EventStateFilter {
 }
 
 /// A replay.
-#[derive(Serialize, ToSchema)]
+#[derive(Default, Serialize, ToSchema)]
 #[schema(as = EventReplay)]
 pub struct ReplayView {
     /// The id of the replay. Null for a dry run.
@@ -99,6 +103,27 @@ pub struct ReplayView {
     /// final when the replay is done.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     gaps: Vec<GapView>,
+    /// Present if the request has no `archive`, and the archive reaches further back. Use it as `filter.since`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    archive_since: Option<String>,
+    /// With `archive_since`, the number of events that match in the archive. Absent unless it is known to have more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    archive_matched: Option<u64>,
+    /// With `archive_since`, the same advice in a sentence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    note: Option<&'static str>,
+}
+
+impl ReplayView {
+    fn with_advice(self, further_back: Option<FurtherBack>) -> Self {
+        let Some(FurtherBack { since_ms, events }) = further_back else { return self };
+        let note = "this replay has only the latest events, and the archive reaches further back; to use it, set `archive` \
+                    to true and `filter.since` to `archive_since`";
+        Self { archive_since: Some(rfc3339(since_ms)), archive_matched: events, note: Some(note), ..self }
+    }
 }
 
 impl From<Replay> for ReplayView {
@@ -110,6 +135,7 @@ impl From<Replay> for ReplayView {
             resent: replay.resent,
             created_at: Some(rfc3339(replay.created_ms)),
             gaps: replay.gaps.into_iter().map(GapView::from).collect(),
+            ..Self::default()
         }
     }
 }
@@ -165,14 +191,16 @@ pub async fn create(
             "is missing; a replay of the archive needs it",
         ));
     }
+    let further_back = service.further_back(&at, &filter).await?;
     if request.dry_run {
         audit::describe_void();
         let (matched, _) = service.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
         let gaps = service.gaps(&at.workspace, &filter).await?.into_iter().map(GapView::from).collect();
-        return Ok(Json(ReplayView { id: None, state: None, matched, resent: 0, created_at: None, gaps }));
+        return Ok(Json(ReplayView { matched, gaps, ..ReplayView::default() }.with_advice(further_back)));
     }
     service.require_plan(&at.workspace).await?;
-    Ok(Json(service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?.into()))
+    let replay = service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
+    Ok(Json(ReplayView::from(replay).with_advice(further_back)))
 }
 
 /// Retrieve the last replay

@@ -16,6 +16,7 @@ use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId, fnv1a};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::archive::ERASURE_DEADLINE;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition};
+use recadero_core::store::event_log::EventQuery;
 use recadero_core::store::journal::{Erased, Marked};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayState};
@@ -31,6 +32,12 @@ pub const STEPS_MAX: usize = 1_000;
 
 /// How often the filter of a replay is changed if the replay progresses at the same time.
 const UPDATE_ATTEMPTS_MAX: usize = 8;
+
+/// How long an erasure waits to learn whether the archive has the contact.
+const LOOKUP_TIME_MAX: Duration = Duration::from_secs(3);
+
+const WHY_NOTHING_MATCHED: &str = "The data may have expired or been erased before. An event that was published with a \
+    `contact_id` belongs to that contact, and not to the `contact.id` of its body";
 
 /// What was erased.
 #[derive(Serialize, ToSchema)]
@@ -56,6 +63,10 @@ pub struct ErasureReceipt {
     archive_deadline: Option<String>,
     /// The `cursor` of the request that continues the erasure. Null if it is complete.
     pub next_cursor: Option<String>,
+    /// Present if the erasure has counted nothing. It says why that can be.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub note: Option<String>,
 }
 
 /// Where an erasure continues.
@@ -166,7 +177,14 @@ impl Service {
         let events = erased.waiting_events + erased.payloads + erased.dropped_events;
         let (attempts, is_complete) = (erased.attempts, next_cursor.is_none());
         self.telemetry.emit(&TelemetryEvent::ContactErased { workspace, events, attempts, is_complete });
+        let has_counted_nothing = from.is_none() && is_complete && events + attempts == 0;
+        let place = if self.archive_deadline_ms().is_some() {
+            " outside the archive, whose data is erased uncounted"
+        } else {
+            ""
+        };
         Ok(ErasureReceipt {
+            note: has_counted_nothing.then(|| format!("Nothing matched{place}. {WHY_NOTHING_MATCHED}")),
             started_at: rfc3339(started_ms),
             ended_at: rfc3339(self.now_ms()),
             waiting_events: erased.waiting_events,
@@ -176,6 +194,27 @@ impl Service {
             archive_deadline: self.archive_deadline_ms().map(rfc3339),
             next_cursor,
         })
+    }
+
+    /// Whether a contact has events that the receipt of its erasure would not count. `None` if that is not known.
+    ///
+    /// The API does not ask this, so that thousands of erasures neither read the storage nor wait for it.
+    pub async fn has_uncounted_events(&self, workspace: &WorkspaceId, contact: &str) -> Option<bool> {
+        if self.store.journal().is_none() {
+            return Some(false);
+        }
+        for contact in ContactHash::of_typed(contact) {
+            let query = EventQuery { contact: Some(contact), limit: 1, ..EventQuery::default() };
+            let page =
+                tokio::time::timeout(LOOKUP_TIME_MAX, self.workspace_events(workspace, &query)).await.ok()?.ok()?;
+            if !page.events.is_empty() {
+                return Some(true);
+            }
+            if page.has_more || page.is_incomplete {
+                return None;
+            }
+        }
+        Some(false)
     }
 
     /// When the archive's files will no longer have what is erased now. `None` without an archive.

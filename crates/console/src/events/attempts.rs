@@ -18,7 +18,6 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::FailureReason;
-use recadero_core::clock::millis;
 use recadero_core::failures::FailureCause;
 use recadero_core::ids::EventId;
 use recadero_core::store::seek::Seek;
@@ -28,6 +27,7 @@ use super::attempt_summary::path_segment;
 use super::contacts;
 use super::event_log::{Column, EventLog, LoggedEvent, Position};
 use super::replay_progress::ReplayProgress;
+use super::send_again::SendAgain;
 use super::views::Views;
 use crate::frame::page::{Page, show};
 use crate::texts::Texts;
@@ -82,8 +82,7 @@ struct Attempts {
     /// The same part, if nothing has matched so far.
     continuation: Option<Continuation>,
     progress: ReplayProgress,
-    /// The first and the last second of the period that can be resent, as values of a form.
-    replay: Option<(String, String)>,
+    send_again: Option<SendAgain>,
     /// The queries of other pages: the newest one without and with automatic updates, and the one that counts new attempts.
     newest: String,
     count_new: String,
@@ -124,9 +123,10 @@ async fn list(
         Seek::After(position) | Seek::Before(position) => Some(position.newest),
     };
     let filter = query.filter(&endpoint.config);
-    let log = if service.has_archive() && query.looks_back() {
-        let before = newest.map(|newest| newest.saturating_add(1)).or(query.before);
-        let mut part = EventLog::read_part(&service, &at, &filter, before).await?;
+    let before = newest.map(|newest| newest.saturating_add(1)).or(query.before);
+    let log = if query.looks_back()
+        && let Some(mut part) = EventLog::read_part(&service, &at, &filter, before).await?
+    {
         part.totals = EventLog::read(&service, &at, &Filter::default(), None).await?.totals;
         part
     } else {
@@ -135,14 +135,20 @@ async fn list(
     let is_incomplete = log.is_incomplete;
     let older = log.older.or((log.newest == 0 && !query.looks_back()).then_some(u64::MAX));
     let older = older.map(|number| LogQuery { before: Some(number), ..query.clone() }.to_url_query("", ""));
-    let may_replay = service.has_archive() && query.can_be_replayed() && page.may_write() && !endpoint.paused;
-    let replay = filter.since_ms.filter(|_| may_replay && log.count() > 0).map(|since_ms| {
-        let last_ms = filter.until_ms.map(|until_ms| until_ms.saturating_sub(1));
-        (time_field::value(Some(since_ms)), time_field::value(last_ms))
-    });
+    let what = if query.outcome == "failed" {
+        texts.replay.these_dropped
+    } else if !query.day.is_empty() {
+        texts.replay.this_day
+    } else if query.has_filter() {
+        texts.replay.these
+    } else {
+        texts.replay.all
+    };
+    let send_again = SendAgain::new(&page, &endpoint, path, query.to_selection(&endpoint.config), what);
     let count_new = query.to_url_query("after", &log.newest.to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
-    let is_part = service.has_archive() && log.older.is_some();
+    let extent = service.log_extent(&at.workspace, &endpoint).await?;
+    let is_part = extent.kept_for.is_some() && log.older.is_some();
     let count = if is_part { texts.log.events_in_part } else { texts.log.events };
     let (count, totals) = (count(log.count()), log.totals);
     let Some(mut list) = log.page(&service, texts, &endpoint, path, (&seek, query.sort), PAGE_ROWS) else {
@@ -165,16 +171,12 @@ async fn list(
         _ => None,
     };
     let limits = &service.policy.limits;
-    let (reach, archive) = service.reach(&at.workspace, &endpoint).await?;
-    let kept = match service.policy.archive.filter(|_| archive.is_some()) {
-        Some(archive) => {
-            let retention = service.workspace(&at.workspace).await?.record.retention;
-            (texts.log.archived)(&duration(retention.log_age(archive.retention)))
-        }
+    let reach = extent.reach;
+    let kept = match extent.kept_for {
+        Some(age) => (texts.log.archived)(&duration(age)),
         None => (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),
     };
-    let expired_ms = service.clock.unix_ms().saturating_sub(millis(limits.log_age));
-    let older = older.filter(|_| archive.is_some() && reach.oldest_ms.is_some() && list.is_last());
+    let older = older.filter(|_| extent.kept_for.is_some() && reach.oldest_ms.is_some() && list.is_last());
     let continuation = match &older {
         Some(older) if list.rows.is_empty() && query.has_filter() && !query.is_live && !is_incomplete => {
             Some(Continuation::new(texts, format!("{path}/attempts?{older}"), &params))
@@ -189,13 +191,13 @@ async fn list(
         reasons: reasons(texts, endpoint.config.timeout_under(&service.policy)),
         kept,
         complete_since: reach.complete_since_ms.map(Timestamp),
-        cut_at: reach.cut_ms.filter(|cut_ms| *cut_ms > expired_ms && archive.is_none()).map(Timestamp),
-        gap: archive.and_then(|archive| archive.gap).map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))),
+        cut_at: reach.cut_ms.map(Timestamp),
+        gap: extent.gap.map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))),
         is_incomplete,
         older,
         continuation,
         progress: ReplayProgress::find(&service, &page, &at).await?,
-        replay,
+        send_again,
         newest: query.to_url_query("", ""),
         count_new,
         refresh: query.to_url_query("live", "1"),

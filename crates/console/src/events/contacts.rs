@@ -32,7 +32,8 @@ const CONCURRENT_READS: usize = 4;
 /// No further event is looked up after this time. Finding one deep in a long queue takes many steps.
 const LOOKUP_TIME_MAX: Duration = Duration::from_millis(500);
 
-/// The name of an event's contact, or else what identifies it.
+/// The name of an event's contact, or else what identifies it. `None` if the event was published for another contact
+/// than the one in its body.
 pub fn name(event: &QueuedEvent) -> Option<String> {
     #[derive(Deserialize)]
     struct Body {
@@ -44,6 +45,11 @@ pub fn name(event: &QueuedEvent) -> Option<String> {
         Value::Number(number) => number.to_string(),
         _ => String::new(),
     };
+    if let Some(own) = event.contact
+        && !["id", "email", "phone"].into_iter().any(|name| ContactHash::of_typed(&field(name)).contains(&own))
+    {
+        return None;
+    }
     let full_name = format!("{} {}", field("firstName"), field("lastName"));
     let candidates = [full_name].into_iter().chain(["name", "email", "phone", "id"].map(field));
     candidates.map(|text| one_line(&text, NAME_CHARS_MAX)).find(|text| !text.is_empty())

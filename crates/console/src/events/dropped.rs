@@ -1,4 +1,4 @@
-//! The dropped events of an endpoint, which can be resent one by one. `replay` resends many.
+//! The dropped events of an endpoint, which can be resent one by one. `send_again` resends many.
 //!
 //! The list is bounded. All of it is read without bodies, to filter and count the events.
 
@@ -8,7 +8,6 @@ use std::sync::Arc;
 use askama::Template;
 use axum::Router;
 use axum::extract::State;
-use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::request::page::Params;
@@ -22,9 +21,10 @@ use recadero_core::store::seek::Seek;
 use super::attempt_summary::path_segment;
 use super::contacts;
 use super::replay_progress::ReplayProgress;
+use super::send_again::SendAgain;
 use super::views::{View, Views};
 use crate::frame::flash::Flash;
-use crate::frame::page::{Page, show_as};
+use crate::frame::page::{Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
@@ -34,10 +34,9 @@ use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::{event_names, list_page, time_field};
 
 mod filters;
-mod replay;
 
-use filters::{Filters, reason_name, reasons};
-use replay::ReplayForm;
+pub use filters::reason_name;
+use filters::{Filters, reasons};
 
 /// Events per page.
 const PAGE_ROWS: usize = 50;
@@ -61,7 +60,7 @@ struct DroppedEvents {
     has_contacts: bool,
     links: PageLinks,
     panel: Panel,
-    form: ReplayForm,
+    send_again: Option<SendAgain>,
     progress: ReplayProgress,
     /// Event types to filter by, with their names.
     event_types: Vec<(String, String)>,
@@ -84,7 +83,6 @@ pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/dropped", get(list))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/dropped/{event}/resend", post(resend))
-        .merge(replay::routes())
 }
 
 async fn list(
@@ -93,58 +91,48 @@ async fn list(
     State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    show_list(&service, page, &at, &params, None).await
-}
-
-/// Shows the list, with the form as it was sent if it had an error.
-async fn show_list(
-    service: &Service,
-    page: Page,
-    at: &EndpointPath,
-    params: &Params,
-    sent: Option<ReplayForm>,
-) -> Result<Response, Problem> {
-    let (seek, filters): (Seek<u64>, _) = (list_page::seek(params, |text| text.parse().ok())?, Filters::of(params)?);
+    let (seek, filters): (Seek<u64>, _) = (list_page::seek(&params, |text| text.parse().ok())?, Filters::of(&params)?);
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(service, &at.workspace).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = page.texts;
-    let tab = EndpointTab::find(service, &page, at, &endpoint, Tab::Dropped).await?;
+    let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Dropped).await?;
     let href = |cursor: &str| {
         let query = filters.to_url_query(cursor);
         format!("{}/dropped{}{query}", tab.path, if query.is_empty() { "" } else { "?" })
     };
     let dropped = service.dropped(&at.workspace, &at.endpoint, &filters.to_api(), 0, usize::MAX).await?;
+    let send_again =
+        SendAgain::new(&page, &endpoint, &tab.path, filters.to_selection(&dropped), texts.replay.these_dropped);
     let count = (texts.log.events)(dropped.len());
     let dropped = seek.select(dropped.into_iter(), PAGE_ROWS + 1, |event, seq| event.seq.cmp(seq));
     let Some(list) = ListPage::new(&seek, dropped, PAGE_ROWS, |row| row.seq.to_string()) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
-    let status = if sent.is_some() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
     let retention = duration(service.policy.limits.dropped_retention);
     let names =
-        contacts::of_events(service, &page, at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
+        contacts::of_events(&service, &page, &at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
     let list = DroppedEvents {
-        views: Views::find(service, texts, (at, &tab.path), &endpoint, View::Dropped).await?,
-        panel: Panel::new(texts, &tab.path, params),
+        views: Views::find(&service, texts, (&at, &tab.path), &endpoint, View::Dropped).await?,
+        panel: Panel::new(texts, &tab.path, &params),
         has_contacts: !names.is_empty(),
         tab,
         expires: endpoint.dropped.expires_ms.map(Timestamp),
         empty_hint: (texts.dropped.empty_hint)(&retention),
         reasons: reasons(texts),
         count,
-        rows: list.rows.into_iter().filter_map(|event| row(service, texts, event, &names)).collect(),
+        rows: list.rows.into_iter().filter_map(|event| row(&service, texts, event, &names)).collect(),
         links,
         filters,
-        form: sent.unwrap_or_else(ReplayForm::empty),
-        progress: ReplayProgress::find(service, &page, at).await?,
+        send_again,
+        progress: ReplayProgress::find(&service, &page, &at).await?,
         event_types: event_names::options(texts, &service.event_types),
         may_resend: page.may_write() && !endpoint.paused,
         is_disabled: endpoint.disabled.is_some(),
         texts,
         page,
     };
-    Ok(show_as(status, &list))
+    Ok(show(&list))
 }
 
 /// `None` if the event was not dropped.

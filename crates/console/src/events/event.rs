@@ -185,8 +185,7 @@ async fn event(
 
 /// The error for an event of which there is no record.
 pub fn not_found(service: &Service) -> Problem {
-    let archived_for = service.policy.archive.map(|archive| archive.retention).unwrap_or_default();
-    let kept_for = duration(service.policy.limits.log_age.max(archived_for));
+    let kept_for = duration(service.history_age());
     problem::new(Code::NotFound, ProblemReason::EventNotInLog { kept_for })
 }
 

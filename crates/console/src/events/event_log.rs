@@ -146,18 +146,18 @@ impl EventLog {
         }
     }
 
-    /// Reads the newest attempts below a number that match a filter, of any age.
+    /// Reads the newest attempts below a number that match a filter, of any age. `None` if the log has only recent ones.
     pub async fn read_part(
         service: &Service,
         at: &EndpointPath,
         filter: &Filter<'_>,
         before: Option<u64>,
-    ) -> Result<Self, Problem> {
-        let part = service.log_part(&at.workspace, &at.endpoint, filter, before, PART_ATTEMPTS).await?;
+    ) -> Result<Option<Self>, Problem> {
+        let Some(part) = service.look_back(at, filter, before, PART_ATTEMPTS).await? else { return Ok(None) };
         let is_selection =
             filter.outcome.is_some() || filter.status.is_some() || filter.reason.is_some() || filter.batch.is_some();
         let log = Self::new(part.rows, filter);
-        Ok(Self { complete_from: 0, older: part.next, is_selection, is_incomplete: part.is_incomplete, ..log })
+        Ok(Some(Self { complete_from: 0, older: part.next, is_selection, is_incomplete: part.is_incomplete, ..log }))
     }
 
     /// Groups attempts, newest first.

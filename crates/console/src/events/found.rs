@@ -1,15 +1,18 @@
-//! A list of a workspace's events with what became of each: the newest, or those that an id stands for.
+//! A list of a workspace's events with what became of each: the newest, or those that a search has found.
 //!
-//! The archive's log answers if there is one. The store is searched if it has not found anything, or cannot be read. The list
-//! always says how far it has looked, so that "no event" can be believed.
+//! The list always says how far the search has looked, so that "no event" can be believed.
+
+use std::sync::Arc;
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::history::stored_events::{StoredEvents, Wanted};
+use recadero_api::access::auth::Proof;
+use recadero_api::history::event_search::{Findings, FoundEvent, PayloadSearch, SearchReach};
+use recadero_api::history::stored_events::StoredEvents;
 use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service};
-use recadero_core::clock::millis;
-use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::parsing::search_term::TERM_CHARS_MAX;
 use recadero_core::store::history;
 
 use super::event::event_state::EventState;
@@ -19,10 +22,11 @@ use crate::texts::{Text, Texts};
 use crate::widgets::continuation::Continuation;
 use crate::widgets::event_names;
 use crate::widgets::timestamp::{Timestamp, duration};
-use crate::widgets::url_query::url_query;
 use crate::widgets::webhook_name::WebhookName;
 
-pub mod logged;
+mod query;
+
+pub use query::SearchQuery;
 
 /// Events per page of the log, and the most that a search of the store shows.
 const PAGE_ROWS: usize = 25;
@@ -41,24 +45,17 @@ pub struct FoundEvents {
     continuation: Option<Continuation>,
     /// The next page.
     older: Option<String>,
+    /// Why the bodies were not searched, if a later try can succeed.
+    interruption: Option<Text>,
+    /// The page that searches the bodies, if this one has not.
+    bodies: Option<String>,
     reach: Reach,
 }
 
 /// The template escapes its values.
 impl HtmlSafe for FoundEvents {}
 
-/// An event, from the log or from the store.
-pub struct Event {
-    pub id: EventId,
-    pub event_type: EventType,
-    pub at_ms: u64,
-    /// Each endpoint that got it, and its state there if that is known.
-    pub deliveries: Vec<(EndpointId, Option<history::EventState>)>,
-    pub has_more_deliveries: bool,
-}
-
 /// How far a search has looked.
-#[derive(Default)]
 pub struct Reach {
     /// Sentences, some of which end with a time.
     pub notes: Vec<(String, Option<Timestamp>)>,
@@ -77,69 +74,63 @@ struct Row {
 }
 
 impl FoundEvents {
-    /// Finds the events with an id of their own, of their contact or of their batch. Without one, it lists the newest.
-    /// `params` has the position of a later step or page.
+    /// Takes one step of a search. `params` are those of the page.
     pub async fn find(
-        service: &Service,
+        service: &Arc<Service>,
         page: &Page,
         workspace: &WorkspaceId,
-        id: &str,
+        query: &SearchQuery,
         params: &Params,
     ) -> Result<Self, Problem> {
         let texts = page.texts;
-        let mut found =
-            Self { texts, rows: Vec::new(), nothing: None, continuation: None, older: None, reach: Reach::default() };
-        let mut events = Vec::new();
-        let earlier: usize = params.get("found").and_then(|count| count.parse().ok()).unwrap_or(0);
-        let mut wanted = Wanted::any(id);
-        let mut is_log_whole = false;
-        if service.has_archive() {
-            let step = logged::step(service, workspace, id, params.get("cursor"), PAGE_ROWS).await?;
-            events = step.events;
-            if let Some(cursor) = step.next {
-                let shown = earlier.saturating_add(events.len());
-                let query = url_query([("query", id), ("cursor", &cursor)]);
-                let href = format!("{}/workspaces/{workspace}/events?{query}", page.base());
-                if step.has_stopped_early && shown < PAGE_ROWS {
-                    found.continuation = Some(Continuation::new(texts, format!("{href}&found={shown}"), params));
-                } else {
-                    found.older = Some(href);
-                }
-            }
-            is_log_whole = !step.is_incomplete;
-            found.reach.add_log(service, texts, step.kept_since_ms);
-            found.reach.is_incomplete = step.is_incomplete && step.gaps.is_empty();
-            found.reach.gaps = step.gaps;
-            // Only a young log can lack events of a contact that the store has.
-            let stored_since_ms = service.now_ms().saturating_sub(millis(service.policy.limits.log_age));
-            if is_log_whole && step.kept_since_ms.is_some_and(|since_ms| since_ms <= stored_since_ms) {
-                wanted.contact = None;
+        let own = &texts.workspace_events;
+        let session = page.context.session.as_ref().ok_or_else(crate::page_not_found)?;
+        let mut found = service.search_events(workspace, Proof::Session(session), &query.to_search(PAGE_ROWS)).await?;
+        let href =
+            |query: SearchQuery| format!("{}/workspaces/{workspace}/events?{}", page.base(), query.to_url_query());
+
+        let mut continuation = None;
+        let mut older = None;
+        if found.next.is_some() {
+            let shown = query.found.unwrap_or(0).saturating_add(found.events.len());
+            let is_in_bodies = found.payloads == Some(PayloadSearch::Done);
+            let next = SearchQuery { cursor: found.next, is_in_bodies, ..query.clone() };
+            if found.has_stopped_early && shown < PAGE_ROWS {
+                continuation = Some(Continuation::new(texts, href(SearchQuery { found: Some(shown), ..next }), params));
+            } else {
+                older = Some(href(SearchQuery { found: None, is_later_page: true, ..next }));
             }
         }
-        let is_last = found.continuation.is_none() && found.older.is_none();
-        let is_later_page = params.get("cursor").is_some() && params.get("found").is_none();
-        if events.is_empty() && earlier == 0 && is_last && !is_later_page {
-            if !id.is_empty() {
-                let stored = service.stored_events(workspace, &wanted).await?;
-                if !is_log_whole {
-                    found.reach.add_store(service, texts, &stored);
-                }
-                events = Event::of_store(stored);
-                if events.len() > STORED_ROWS_MAX {
-                    found.reach.notes.push(((texts.workspace_events.newest)(STORED_ROWS_MAX, events.len()), None));
-                    events.truncate(STORED_ROWS_MAX);
-                }
-            }
-            if events.is_empty() {
-                found.nothing = Some(match (id.is_empty(), service.has_archive()) {
-                    (true, false) => texts.workspace_events.search_only,
-                    (true, true) if is_log_whole => texts.workspace_events.empty,
-                    _ => texts.workspace_events.not_found,
-                });
+        let interruption = match found.payloads {
+            Some(PayloadSearch::TooOften) => Some(own.bodies_too_often),
+            Some(PayloadSearch::Unavailable) => Some(own.bodies_unavailable),
+            _ => None,
+        };
+        let offers_bodies = interruption.is_some() || found.payloads == Some(PayloadSearch::NotNeeded);
+
+        let mut reach = Reach::of(service, texts, &found.reach);
+        reach.notes.splice(0..0, note_on_bodies(texts, query, &found));
+        let mut nothing = None;
+        if found.has_ended_empty() && !query.has_found() && interruption.is_none() {
+            nothing = Some(why_nothing(texts, query, &found.reach));
+            if found.payloads == Some(PayloadSearch::NoLog) {
+                reach.notes.push((own.unwanted_not_kept.to_owned(), None));
             }
         }
-        found.rows = rows(service, page, workspace, events).await?;
-        Ok(found)
+        if found.events.len() > STORED_ROWS_MAX {
+            reach.notes.push(((own.newest)(STORED_ROWS_MAX, found.events.len()), None));
+            found.events.truncate(STORED_ROWS_MAX);
+        }
+        Ok(Self {
+            texts,
+            rows: rows(service, page, workspace, found.events).await?,
+            nothing,
+            continuation,
+            older,
+            interruption,
+            bodies: offers_bodies.then(|| href(query.in_bodies())),
+            reach,
+        })
     }
 
     /// Whether the search has ended without a result.
@@ -157,21 +148,45 @@ impl FoundEvents {
     }
 }
 
-impl Event {
-    /// The events that a search of the store has found.
-    pub fn of_store(stored: StoredEvents) -> Vec<Self> {
-        let events = stored.events.into_iter().map(|event| Self {
-            id: event.id,
-            event_type: event.event_type,
-            at_ms: event.at_ms,
-            deliveries: event.deliveries.into_iter().map(|(endpoint, state)| (endpoint, Some(state))).collect(),
-            has_more_deliveries: false,
-        });
-        events.collect()
+/// How far back the bodies were searched, or why they cannot be.
+fn note_on_bodies(texts: &Texts, query: &SearchQuery, found: &Findings) -> Option<(String, Option<Timestamp>)> {
+    let texts = &texts.workspace_events;
+    let reason = match found.payloads? {
+        PayloadSearch::Done => {
+            let since_ms = found.next.map(|next| next.at_ms).or(found.reach.kept_since_ms.max(query.since_ms));
+            return Some((texts.bodies_searched.to_owned(), since_ms.map(Timestamp)));
+        }
+        PayloadSearch::NoLog => texts.bodies_no_log.to_owned(),
+        PayloadSearch::NoAccess => texts.bodies_no_access.to_owned(),
+        PayloadSearch::NotKept => texts.bodies_not_kept.to_owned(),
+        PayloadSearch::TooLong => (texts.bodies_too_long)(TERM_CHARS_MAX),
+        PayloadSearch::NotNeeded | PayloadSearch::TooOften | PayloadSearch::Unavailable => return None,
+    };
+    Some((reason, None))
+}
+
+fn why_nothing(texts: &Texts, query: &SearchQuery, reach: &SearchReach) -> Text {
+    let texts = &texts.workspace_events;
+    if query.text.is_empty() && reach.kept_since_ms.is_none() {
+        texts.search_only
+    } else if query.has_filter() || reach.is_incomplete || !reach.gaps.is_empty() {
+        texts.not_found
+    } else {
+        texts.empty
     }
 }
 
 impl Reach {
+    pub fn of(service: &Service, texts: &Texts, searched: &SearchReach) -> Self {
+        let gaps = searched.gaps.iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect();
+        let mut reach = Self { notes: Vec::new(), gaps, is_incomplete: searched.is_incomplete };
+        reach.add_log(service, texts, searched.kept_since_ms);
+        if let Some(stored) = &searched.stored {
+            reach.add_store(service, texts, stored);
+        }
+        reach
+    }
+
     fn add_log(&mut self, service: &Service, texts: &Texts, kept_since_ms: Option<u64>) {
         let texts = &texts.workspace_events;
         let Some(since) = kept_since_ms.map(Timestamp) else { return };
@@ -181,7 +196,7 @@ impl Reach {
     }
 
     /// Adds how far a search of the store has looked.
-    pub fn add_store(&mut self, service: &Service, texts: &Texts, stored: &StoredEvents) {
+    fn add_store(&mut self, service: &Service, texts: &Texts, stored: &StoredEvents) {
         let own = &texts.workspace_events;
         self.notes.push(((own.searched)(&duration(service.policy.limits.log_age)), None));
         if let Some(since_ms) = stored.complete_since_ms {
@@ -193,10 +208,6 @@ impl Reach {
         if stored.waiting_left > 0 {
             self.notes.push(((own.waiting_left)(stored.waiting_left), None));
         }
-        if !service.has_archive() && stored.events.is_empty() {
-            self.notes.push((own.unwanted_not_kept.to_owned(), None));
-        }
-        self.is_incomplete |= stored.is_incomplete;
     }
 }
 
@@ -213,7 +224,7 @@ async fn rows(
     service: &Service,
     page: &Page,
     workspace: &WorkspaceId,
-    events: Vec<Event>,
+    events: Vec<FoundEvent>,
 ) -> Result<Vec<Row>, Problem> {
     let texts = page.texts;
     let mut ids: Vec<_> = events.iter().flat_map(|event| &event.deliveries).map(|(id, _)| id.clone()).collect();
@@ -224,7 +235,7 @@ async fn rows(
         Some(endpoint) => WebhookName::of(&endpoint.config).text(),
         None => texts.workspace_events.deleted_webhook.to_owned(),
     };
-    let row = |event: Event| {
+    let row = |event: FoundEvent| {
         let mut groups: Vec<((&str, Text), Vec<&EndpointId>)> = Vec::new();
         for (endpoint, state) in &event.deliveries {
             let badge = badge(texts, *state);

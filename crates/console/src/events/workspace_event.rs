@@ -8,7 +8,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, stream};
-use recadero_api::history::stored_events::Wanted;
+use recadero_api::history::event_search::{EventWithPayload, FoundEvent};
 use recadero_api::request::path::WorkspaceEventPath;
 use recadero_api::{Problem, Service, audit};
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
@@ -23,7 +23,7 @@ use super::event::event_state::EventState;
 use super::event::exchange::Body;
 use super::event::not_found;
 use super::event::place::QueuePlaceView;
-use super::found::{Event, Reach, badge, logged};
+use super::found::{Reach, badge};
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names;
@@ -92,21 +92,9 @@ async fn event(
     audit::describe_void();
     let page = page.in_workspace(&service, &workspace).await?;
     let texts = page.texts;
-    let mut reach = Reach::default();
-    let in_log = if service.has_archive() { logged::event(&service, &workspace, &id).await } else { Ok(None) };
-    let is_logged = matches!(in_log, Ok(Some(_)));
-    let (mut event, mut payload) = match in_log {
-        Ok(Some(found)) => found,
-        missing => {
-            let stored = service.stored_events(&workspace, &Wanted { event: Some(id), ..Wanted::default() }).await?;
-            reach.add_store(&service, texts, &stored);
-            reach.is_incomplete |= missing.is_err();
-            match Event::of_store(stored).pop() {
-                Some(event) => (event, None),
-                None => return Err(missing.err().unwrap_or_else(|| not_found(&service))),
-            }
-        }
-    };
+    let EventWithPayload { mut event, mut payload, has_arrival_time, reach } =
+        service.find_event(&workspace, &id).await?.ok_or_else(|| not_found(&service))?;
+    let mut reach = Reach::of(&service, texts, &reach);
 
     let mut other_ids = service.endpoint_ids(&workspace).await?;
     other_ids.retain(|id| !event.deliveries.iter().any(|(endpoint, _)| endpoint == id));
@@ -133,8 +121,8 @@ async fn event(
     reach.is_incomplete |= are_read.contains(&false);
     payload = payload.or_else(|| recipients.iter_mut().find_map(|recipient| recipient.payload.take()));
 
-    let has_first_time = is_logged || payload.as_ref().is_some_and(|payload| payload.at_ms <= event.at_ms);
-    if let Some(payload) = payload.as_ref().filter(|_| !is_logged) {
+    let has_first_time = has_arrival_time || payload.as_ref().is_some_and(|payload| payload.at_ms <= event.at_ms);
+    if let Some(payload) = payload.as_ref().filter(|_| !has_arrival_time) {
         event.at_ms = event.at_ms.min(payload.at_ms);
     }
     let other = |endpoint: Endpoint| {
@@ -217,7 +205,7 @@ impl Recipient {
 }
 
 /// Why an endpoint has probably not got an event. Its settings at that time are not known.
-fn reason_without(texts: &Texts, endpoint: &Endpoint, event: &Event) -> Text {
+fn reason_without(texts: &Texts, endpoint: &Endpoint, event: &FoundEvent) -> Text {
     let (texts, config) = (&texts.workspace_events, &endpoint.config);
     if config.created_ms > event.at_ms && !config.has_restored_id {
         texts.added_later

@@ -1,4 +1,4 @@
-//! The events of a workspace, with one field that finds an event by its id or by that of its contact.
+//! The events of a workspace, with one field that finds an event by an id or by words of its body.
 
 use std::sync::Arc;
 
@@ -11,9 +11,10 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
 
-use super::found::FoundEvents;
+use super::found::{FoundEvents, SearchQuery};
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
+use crate::widgets::{event_names, time_field};
 
 #[derive(Template)]
 #[template(path = "console/workspace_events.html")]
@@ -22,7 +23,9 @@ struct WorkspaceEvents {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     path: String,
-    query: String,
+    query: SearchQuery,
+    /// Event types to filter by, with their names.
+    event_types: Vec<(String, String)>,
     found: FoundEvents,
 }
 
@@ -37,16 +40,19 @@ async fn list(
     params: Params,
 ) -> Result<Response, Problem> {
     let page = page.in_workspace(&service, &workspace).await?;
-    let query = params.get("query").unwrap_or_default();
-    let found = FoundEvents::find(&service, &page, &workspace, query, &params).await?;
-    if let Some(path) = found.only_path(query) {
+    let query = SearchQuery::of(&service, &params)?;
+    let found = FoundEvents::find(&service, &page, &workspace, &query, &params).await?;
+    if let Some(path) = found.only_path(&query.text)
+        && query.cursor.is_none()
+    {
         return Ok(page.context.redirect_back(path));
     }
     Ok(show(&WorkspaceEvents {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(page.texts.terms.events)]),
         texts: page.texts,
         path: format!("{}/workspaces/{workspace}/events", page.base()),
-        query: query.to_owned(),
+        query,
+        event_types: event_names::options(page.texts, &service.event_types),
         found,
         page,
     }))

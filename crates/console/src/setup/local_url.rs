@@ -38,7 +38,7 @@ impl LocalUrl {
             return Ok(None);
         }
         // The command follows the workspace's log, and sends the payloads that it has.
-        if !service.has_archive() || service.workspace(workspace).await?.record.retention.deletes_payloads {
+        if !service.logs_payloads(workspace).await? {
             return Ok(Some(Self { advice: texts.endpoint_form.local_tunnel, command: None }));
         }
         let api = service.public_url.as_ref().map_or("URL", |url| url.as_str().trim_end_matches('/'));

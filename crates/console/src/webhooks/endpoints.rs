@@ -21,7 +21,7 @@ use super::figures::Undelivered;
 use super::questions::FROM_LIST_QUERY;
 use super::quota::Quota;
 use super::state::{State, StateWithCause};
-use crate::events::found::FoundEvents;
+use crate::events::found::{FoundEvents, SearchQuery};
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
 use crate::widgets::chart::SmallChart;
@@ -135,7 +135,8 @@ async fn list(
     match selection.text.trim() {
         "" => {}
         id if matches == 0 => {
-            found = Some(FoundEvents::find(&service, &page, &workspace, id, &Params::default()).await?)
+            let query = SearchQuery { text: id.to_owned(), ..SearchQuery::default() };
+            found = Some(FoundEvents::find(&service, &page, &workspace, &query, &Params::default()).await?);
         }
         id => log_search = Some(format!("{path}/events?{}", url_query([("query", id)]))),
     }

@@ -17,7 +17,7 @@ use recadero_api::{Problem, Service};
 
 use crate::access::form::FormData;
 use crate::frame::page::{Breadcrumb, Page, show, show_as};
-use crate::texts::Texts;
+use crate::texts::{Text, Texts};
 use crate::widgets::confirm::Question;
 use crate::widgets::timestamp::Timestamp;
 
@@ -41,6 +41,8 @@ struct Receipt {
     path: String,
     contact: String,
     receipt: ErasureReceipt,
+    /// What is said in place of a success, if no data was found.
+    no_match: Option<Text>,
     ended: Timestamp,
     archive_deadline: Option<Timestamp>,
 }
@@ -98,15 +100,27 @@ async fn erase(
         let breadcrumbs = page.breadcrumbs(vec![title]);
         return Ok(question.show(page, breadcrumbs));
     }
+    // The erasure hides these events, so they are looked for first.
+    let has_uncounted = service.has_uncounted_events(&workspace, &contact).await;
     let receipt = service.erase_contact(&workspace, &contact, params.cursor(Cursor::parse)?, STEPS_MAX).await?;
+    let no_match = match (&receipt.note, has_uncounted) {
+        (None, _) | (_, Some(true)) => None,
+        (Some(_), Some(false)) => Some(texts.erasure.no_match),
+        (Some(_), None) => Some(texts.erasure.no_recent_match),
+    };
     Ok(show(&Receipt {
         breadcrumbs: page.breadcrumbs(vec![title, Breadcrumb::current(texts.erasure.receipt)]),
         texts,
         path: format!("{}{path}", page.base()),
         contact,
         receipt,
+        no_match,
         ended: Timestamp(service.now_ms()),
-        archive_deadline: service.archive_deadline_ms().map(Timestamp),
+        archive_deadline: if has_uncounted == Some(false) && no_match.is_some() {
+            None
+        } else {
+            service.archive_deadline_ms().map(Timestamp)
+        },
         page,
     }))
 }

@@ -7,6 +7,7 @@ use super::history::EventState;
 use super::journal::Gap;
 use super::queued_event::QueuedEvent;
 use crate::ids::{ContactHash, EndpointId};
+use crate::parsing::search_term::SearchTerm;
 
 /// The number of deliveries that an event has in a list.
 pub const LISTED_DELIVERIES_MAX: usize = 20;
@@ -17,6 +18,8 @@ pub const LISTED_DELIVERIES_MAX: usize = 20;
 pub struct EventQuery {
     pub event_type: Option<String>,
     pub contact: Option<ContactHash>,
+    /// Events whose payload is kept and has this term.
+    pub contains: Option<SearchTerm>,
     /// Events received at or after this time, in Unix milliseconds.
     pub since_ms: Option<u64>,
     /// Events received before this time, in Unix milliseconds.

@@ -32,6 +32,20 @@ texts! {
         erase { en: "Erase data", es: "Eliminar datos" }
         receipt { en: "Erasure receipt", es: "Comprobante de eliminación" }
         complete { en: "The contact's data was erased.", es: "Se han eliminado los datos del contacto." }
+        no_match { en: "Nothing matched this ID, so nothing was erased.", es: "Nada coincide con este ID, así que no se ha eliminado nada." }
+        no_recent_match {
+            en: "No recent event has this ID. We could not check all older history, but the erasure applies to it too.",
+            es: "Ningún evento reciente tiene este ID. No hemos podido comprobar todo el historial anterior, pero la \
+                 eliminación también se le aplica.",
+        }
+        why_no_match {
+            en: "Check the ID. The data may also have expired or been erased before. If the events were published under \
+                 another ID, such as that of an order, the ID in their body does not count: search for it under Events, \
+                 and erase the ID that they were published under.",
+            es: "Comprueba el ID. También es posible que los datos hayan caducado o ya se hayan eliminado. Si los eventos \
+                 se publicaron con otro ID, como el de un pedido, el ID de su cuerpo no cuenta: búscalo en Eventos y \
+                 elimina los datos del ID con el que se publicaron.",
+        }
         incomplete {
             en: "There is too much data for one step. This receipt covers only the part that was erased now.",
             es: "Hay demasiados datos para eliminarlos de una vez. Este comprobante solo incluye los que se han \

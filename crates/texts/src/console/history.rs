@@ -141,8 +141,6 @@ texts! {
             en: "The search has not reached the oldest entries yet.",
             es: "La búsqueda aún no ha llegado a las entradas más antiguas.",
         }
-        resend_day { en: "Resend this day", es: "Reenviar este día" }
-        resend_period { en: "Resend this period", es: "Reenviar este periodo" }
         time { en: "Time", es: "Hora" }
         attempt { en: "Attempt", es: "Intento" }
         /// The number of an attempt, and how many there can be.
@@ -346,15 +344,41 @@ texts! {
     /// Resending many events at once.
     Replay {
         title { en: "Resend events", es: "Reenviar eventos" }
-        hint {
-            en: "Resends all events that match, in their original order. You see how many they are before anything is \
-                 sent.",
-            es: "Reenvía todos los eventos que coincidan, en su orden original. Verás cuántos son antes de que se \
-                 envíe nada.",
+        send_again { en: "Send again", es: "Enviar de nuevo" }
+        /// What that button does with the filters of a list. The hint follows.
+        all {
+            en: "Resend every event, or filter the list to choose some.",
+            es: "Reenvía todos los eventos, o filtra la lista para elegir algunos.",
+        }
+        these { en: "Resend the events that match the filters.", es: "Reenvía los eventos que coinciden con los filtros." }
+        these_dropped {
+            en: "Resend the dropped events that match the filters.",
+            es: "Reenvía los eventos descartados que coinciden con los filtros.",
+        }
+        this_day { en: "Resend this day.", es: "Reenvía los eventos de este día." }
+        hint { en: "You see how many there are before anything is sent.", es: "Verás cuántos son antes de que se envíe nada." }
+        other_filters {
+            en: "Events cannot be resent together with these filters. Open an event to resend it.",
+            es: "Con estos filtros no se pueden reenviar varios eventos a la vez. Abre un evento para reenviarlo.",
         }
         dropped { en: "Dropped events", es: "Eventos descartados" }
-        delivered { en: "Delivered events that are still stored", es: "Eventos entregados que aún se conservan" }
-        dropped_and_delivered { en: "Both", es: "Ambos" }
+        delivered { en: "Delivered and skipped events", es: "Eventos entregados y omitidos" }
+        dropped_and_delivered { en: "Delivered, skipped and dropped events", es: "Eventos entregados, omitidos y descartados" }
+        left_out {
+            en: "Events that are still waiting, or whose body is not kept, are left out.",
+            es: "No se incluyen los eventos que siguen en espera ni aquellos cuyo cuerpo no se conserva.",
+        }
+        only_recent {
+            en: "Older events cannot be read at the moment, so these are only the most recent ones. To send all, try again \
+                 in a few minutes.",
+            es: "Ahora no se pueden leer los eventos antiguos, así que estos son solo los más recientes. Para enviarlos \
+                 todos, vuelve a intentarlo en unos minutos.",
+        }
+        older_left_out(events: u64, until: &str) {
+            en: format!("This leaves out {} from before {until}. Send the period until then separately.", En.events(events)),
+            es: format!("Esto deja fuera {} de antes del {until}. Envía por separado el periodo anterior.", Es.events(events)),
+        }
+        back { en: "Change the filters", es: "Cambiar los filtros" }
         since { en: "Received since", es: "Recibidos desde" }
         until { en: "Received until", es: "Recibidos hasta" }
         no_matches { en: "No stored events match.", es: "Ningún evento conservado coincide." }

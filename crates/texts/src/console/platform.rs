@@ -235,9 +235,7 @@ texts! {
             es: format!("El ID de un evento basta durante {window}. Para uno anterior, pon delante el ID del espacio \
                          de trabajo."),
         }
-        /// Followed by events.
-        in_logs { en: "Events with this event ID or contact ID", es: "Eventos con este ID de evento o de contacto" }
-        /// The link that searches for these events.
+        /// The link that searches the events of a workspace.
         search_logs {
             en: "Find events with this event ID or contact ID",
             es: "Buscar eventos con este ID de evento o de contacto",

@@ -4,7 +4,10 @@ use crate::Locale::{En, Es};
 
 texts! {
     WorkspaceEvents {
-        field { en: "Event ID or contact ID", es: "ID de evento o de contacto" }
+        field {
+            en: "Event ID or contact ID, or text in the body",
+            es: "ID de evento o de contacto, o texto del cuerpo",
+        }
         /// In place of the list, if the installation has no archive.
         search_only {
             en: "Enter an ID to see what became of an event at each webhook.",
@@ -19,6 +22,38 @@ texts! {
         deleted_webhook { en: "Deleted webhook", es: "Webhook eliminado" }
         more_webhooks { en: "Further webhooks got it too.", es: "También se envió a más webhooks." }
         older { en: "Older events", es: "Eventos anteriores" }
+
+        search_bodies { en: "Search the bodies for this text", es: "Buscar este texto en el cuerpo de los eventos" }
+        /// Followed by a time.
+        bodies_searched {
+            en: "We searched the stored bodies for whole words, back to",
+            es: "Hemos buscado palabras completas en los cuerpos conservados desde el",
+        }
+        bodies_no_log {
+            en: "Bodies were not searched, because this service keeps no archive of events.",
+            es: "No se ha buscado en los cuerpos porque este servicio no guarda un archivo de eventos.",
+        }
+        bodies_no_access {
+            en: "Bodies were not searched, because your access does not include them.",
+            es: "No se ha buscado en los cuerpos porque tu acceso no los incluye.",
+        }
+        bodies_not_kept {
+            en: "Bodies were not searched, because this workspace does not keep them.",
+            es: "No se ha buscado en los cuerpos porque este espacio de trabajo no los conserva.",
+        }
+        bodies_too_long(chars_max: usize) {
+            en: format!("Bodies were not searched, because the text has more than {chars_max} characters."),
+            es: format!("No se ha buscado en los cuerpos porque el texto tiene más de {chars_max} caracteres."),
+        }
+        bodies_too_often {
+            en: "The search of the bodies is not finished, because there were too many searches. Try again in a moment.",
+            es: "La búsqueda en los cuerpos no ha terminado porque ha habido demasiadas búsquedas. Vuelve a intentarlo en \
+                 un momento.",
+        }
+        bodies_unavailable {
+            en: "The search of the bodies is not finished, because they cannot be read at the moment.",
+            es: "La búsqueda en los cuerpos no ha terminado porque ahora no se pueden leer.",
+        }
 
         /// Followed by a time.
         has_routed {

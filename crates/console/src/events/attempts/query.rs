@@ -11,6 +11,7 @@ use recadero_core::ids::ContactHash;
 use recadero_core::store::records::Config;
 
 use crate::events::event_log::Column;
+use crate::events::send_again::Selection;
 use crate::events::views::View;
 use crate::widgets::sort::Sort;
 use crate::widgets::time_field;
@@ -90,9 +91,27 @@ impl LogQuery {
         has_period || self.before.is_some() || !self.event_id.is_empty() || !self.contact_id.is_empty()
     }
 
-    /// Whether a replay can select the same events.
-    pub fn can_be_replayed(&self) -> bool {
-        [&self.outcome, &self.status, &self.reason, &self.event_id, &self.batch].iter().all(|text| text.is_empty())
+    /// What *Send again* takes. `None` if a replay cannot select the same events.
+    pub fn to_selection(&self, config: &Config) -> Option<Selection> {
+        if [&self.status, &self.reason, &self.event_id, &self.batch].iter().any(|text| !text.is_empty()) {
+            return None;
+        }
+        let dropped = match self.outcome.as_str() {
+            "" => None,
+            "delivered" => Some(false),
+            // The other events with a failed attempt have arrived since, or are still retried.
+            "failed" => Some(true),
+            _ => return None,
+        };
+        let Filter { since_ms, until_ms, .. } = self.filter(config);
+        Some(Selection {
+            dropped,
+            reason: None,
+            event_type: self.event_type.clone(),
+            contact_id: self.contact_id.clone(),
+            since_ms,
+            until_ms,
+        })
     }
 
     /// The filters with their names in a URL. The first three are always visible.

@@ -6,7 +6,9 @@ use recadero_api::request::page::Params;
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::ContactHash;
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::replays::ResendableEvent;
 
+use crate::events::send_again::Selection;
 use crate::texts::{Text, Texts};
 use crate::widgets::time_field;
 use crate::widgets::url_query::url_query;
@@ -47,6 +49,20 @@ impl Filters {
             contact: contact_id.map(ContactHash::of),
             span_ms: self.since_ms.unwrap_or(0)..self.until_ms.unwrap_or(u64::MAX),
         }
+    }
+
+    /// What *Send again* takes. `None` for a single event, which has a button of its own.
+    pub fn to_selection(&self, listed: &[ResendableEvent]) -> Option<Selection> {
+        // A replay goes by the time of arrival, which can be days before the drop.
+        let first_arrival = |since_ms| listed.iter().map(|event| event.received_ms).fold(since_ms, u64::min);
+        self.event_id.is_empty().then(|| Selection {
+            dropped: Some(true),
+            reason: self.reason,
+            event_type: self.event_type.clone(),
+            contact_id: self.contact_id.clone(),
+            since_ms: self.since_ms.map(first_arrival),
+            until_ms: self.until_ms,
+        })
     }
 
     pub fn is_reason(&self, reason: &DropReason) -> bool {

@@ -1,0 +1,119 @@
+//! Chooses between the store and the archive for a replay.
+//!
+//! A person only says which events to send again, and gets the source that has them. A program names the source, and is told
+//! if the archive reaches further back.
+
+use std::time::Duration;
+
+use recadero_core::clock::millis;
+use recadero_core::store::journal::Gap;
+use recadero_core::store::replays::ReplayFilter;
+
+use crate::request::path::EndpointPath;
+use crate::{Problem, Service};
+
+/// How long a replay from the store waits for the archive's count, which is only advice.
+const ADVICE_TIME_MAX: Duration = Duration::from_secs(2);
+
+/// What a replay would send.
+pub struct ReplayPlan {
+    /// The filter to start it with.
+    pub filter: ReplayFilter,
+    pub events: u64,
+    /// The times within the period of which events may be missing.
+    pub gaps: Vec<Gap>,
+    pub left_out: Option<LeftOut>,
+}
+
+/// Events that match and are not in a plan.
+pub enum LeftOut {
+    /// Any that only the archive has, because it cannot be read.
+    Unreadable(Problem),
+    /// Those that are older than the archive. A replay of the period before this time sends them.
+    Older { events: u64, until_ms: u64 },
+}
+
+/// What the archive has of the events that a replay takes from the store.
+pub(super) struct FurtherBack {
+    /// The beginning of the period, as far as the archive has it.
+    pub since_ms: u64,
+    /// The number of matching events, if it is known to exceed that of the store.
+    pub events: Option<u64>,
+}
+
+impl Service {
+    /// Plans a replay of the events that match a filter, wherever they are kept.
+    pub async fn plan_replay(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
+        let mut stored = self.plan_from(at, ReplayFilter { archive: false, ..filter.clone() }).await?;
+        let (archived, since_ms) = match self.plan_from_archive(at, &filter).await {
+            Ok(Some(archived)) => archived,
+            Ok(None) => return Ok(stored),
+            Err(problem) if stored.events == 0 => return Err(problem),
+            Err(problem) => return Ok(ReplayPlan { left_out: Some(LeftOut::Unreadable(problem)), ..stored }),
+        };
+        let before_archive =
+            ReplayFilter { until_ms: Some(since_ms.min(filter.period().end)), ..stored.filter.clone() };
+        let older = self.plan_from(at, before_archive).await?.events;
+        let has_more = archived.events > stored.events.saturating_sub(older);
+        let has_all = archived.events > 0 && older == 0 && archived.gaps.is_empty();
+        // The store dates a resent event by its latest copy, so the archive knows better which events a period has.
+        if has_more || has_all && includes_delivered(&filter) {
+            let left_out = (older > 0).then_some(LeftOut::Older { events: older, until_ms: since_ms });
+            return Ok(ReplayPlan { left_out, ..archived });
+        }
+        stored.gaps = archived.gaps;
+        Ok(stored)
+    }
+
+    /// Says whether the archive has, or may have, events that a replay from the store lacks.
+    pub(super) async fn further_back(
+        &self,
+        at: &EndpointPath,
+        filter: &ReplayFilter,
+    ) -> Result<Option<FurtherBack>, Problem> {
+        if filter.archive || !self.has_archive() {
+            return Ok(None);
+        }
+        let (archived, since_ms) = match tokio::time::timeout(ADVICE_TIME_MAX, self.plan_from_archive(at, filter)).await
+        {
+            Ok(Ok(Some(archived))) => archived,
+            Ok(Ok(None)) => return Ok(None),
+            Ok(Err(_)) | Err(_) => {
+                let retention = self.policy.archive.unwrap_or_default().retention;
+                let since_ms = self.now_ms().saturating_sub(millis(retention));
+                return Ok(Some(FurtherBack { since_ms: since_ms.max(filter.period().start), events: None }));
+            }
+        };
+        let since_ms = since_ms.max(filter.period().start);
+        let stored = self.plan_from(at, ReplayFilter { since_ms: Some(since_ms), ..filter.clone() }).await?;
+        if archived.events > stored.events {
+            return Ok(Some(FurtherBack { since_ms, events: Some(archived.events) }));
+        }
+        // The store forgets delivered events as new ones arrive, even between a dry run and its replay.
+        let wants_whole_period = filter.since_ms.is_some() && includes_delivered(filter) && archived.events > 0;
+        Ok(wants_whole_period.then_some(FurtherBack { since_ms, events: None }))
+    }
+
+    /// The archive's plan, and the time at which the archive begins. `None` without an archive.
+    async fn plan_from_archive(
+        &self,
+        at: &EndpointPath,
+        filter: &ReplayFilter,
+    ) -> Result<Option<(ReplayPlan, u64)>, Problem> {
+        let Some(reach) = self.archive_reach(&at.workspace).await? else { return Ok(None) };
+        let filter =
+            ReplayFilter { archive: true, since_ms: filter.since_ms.or(Some(reach.since_ms)), ..filter.clone() };
+        Ok(Some((self.plan_from(at, filter).await?, reach.since_ms)))
+    }
+
+    /// The plan for the source that a filter names.
+    async fn plan_from(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
+        let (events, _) = self.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
+        let gaps = self.gaps(&at.workspace, &filter).await?;
+        Ok(ReplayPlan { filter, events, gaps, left_out: None })
+    }
+}
+
+fn includes_delivered(filter: &ReplayFilter) -> bool {
+    filter.dropped != Some(true) && filter.reason.is_none()
+}

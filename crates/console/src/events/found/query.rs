@@ -1,0 +1,94 @@
+//! What a search of a workspace's events looks for, and how far it has got. The URL of the page has it.
+
+use recadero_api::history::event_search::{EventSearch, Stage};
+use recadero_api::request::page::Params;
+use recadero_api::{Code, Problem, ProblemReason, Service};
+use recadero_core::clock::rfc3339;
+use recadero_core::store::event_log::{EventQuery, LogCursor};
+
+use crate::frame::problem;
+use crate::widgets::time_field;
+use crate::widgets::url_query::url_query;
+
+/// The values of the form, and the position. An empty value matches all events.
+#[derive(Clone, Default)]
+pub struct SearchQuery {
+    pub text: String,
+    pub event_type: String,
+    pub since_ms: Option<u64>,
+    pub until_ms: Option<u64>,
+    /// Whether the ids were tried already.
+    pub is_in_bodies: bool,
+    pub cursor: Option<LogCursor>,
+    /// How many events the earlier steps have added to the page. `None` in the first step of a page.
+    pub found: Option<usize>,
+    /// Whether earlier pages had events.
+    pub is_later_page: bool,
+}
+
+impl SearchQuery {
+    pub fn of(service: &Service, params: &Params) -> Result<Self, Problem> {
+        let text = |name| params.get(name).unwrap_or_default();
+        let time = |name| time_field::parse(name, text(name), text("offset"));
+        let invalid = || problem::new(Code::InvalidQuery, ProblemReason::InvalidAddress);
+        Ok(Self {
+            text: text("query").to_owned(),
+            event_type: params.event_type(&service.event_types).unwrap_or_default().to_owned(),
+            since_ms: time("since")?,
+            until_ms: time("until")?,
+            is_in_bodies: text("in") == "bodies",
+            cursor: params.get("cursor").map(|cursor| LogCursor::parse(cursor).ok_or_else(invalid)).transpose()?,
+            found: text("found").parse().ok(),
+            is_later_page: params.get("later").is_some(),
+        })
+    }
+
+    pub fn has_filter(&self) -> bool {
+        !self.text.is_empty() || !self.event_type.is_empty() || self.since_ms.is_some() || self.until_ms.is_some()
+    }
+
+    /// Whether an earlier step or page has found an event.
+    pub fn has_found(&self) -> bool {
+        self.is_later_page || self.found.is_some_and(|found| found > 0)
+    }
+
+    pub fn to_search(&self, limit: usize) -> EventSearch<'_> {
+        let stage = if self.is_in_bodies {
+            Stage::Payloads
+        } else if self.has_found() {
+            Stage::MoreIds
+        } else {
+            Stage::Ids
+        };
+        let query = EventQuery {
+            event_type: (!self.event_type.is_empty()).then(|| self.event_type.clone()),
+            since_ms: self.since_ms,
+            until_ms: self.until_ms,
+            cursor: self.cursor,
+            limit,
+            ..EventQuery::default()
+        };
+        EventSearch { text: &self.text, query, stage }
+    }
+
+    /// The same search in the bodies: from their beginning, unless it is there already.
+    pub fn in_bodies(&self) -> Self {
+        if self.is_in_bodies {
+            return self.clone();
+        }
+        Self { is_in_bodies: true, cursor: None, found: None, is_later_page: false, ..self.clone() }
+    }
+
+    pub fn to_url_query(&self) -> String {
+        url_query([
+            ("query", self.text.as_str()),
+            ("event_type", &self.event_type),
+            ("since", &self.since_ms.map(rfc3339).unwrap_or_default()),
+            ("until", &self.until_ms.map(rfc3339).unwrap_or_default()),
+            ("in", if self.is_in_bodies { "bodies" } else { "" }),
+            ("cursor", &self.cursor.map(|cursor| cursor.to_string()).unwrap_or_default()),
+            ("found", &self.found.map(|found| found.to_string()).unwrap_or_default()),
+            ("later", if self.is_later_page { "1" } else { "" }),
+        ])
+    }
+}

@@ -1,0 +1,171 @@
+//! *Send again*: resends the events that the filters of a list select. The user first sees how many they are, and then their
+//! progress.
+
+use std::sync::Arc;
+
+use askama::Template;
+use askama::filters::HtmlSafe;
+use axum::Router;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use axum::routing::post;
+use recadero_api::history::replays::{LeftOut, ReplayPlan};
+use recadero_api::request::idempotency::IdempotencyKey;
+use recadero_api::request::path::EndpointPath;
+use recadero_api::{Problem, Service};
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::replays::ReplayFilter;
+use uuid::Uuid;
+
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page, show_as};
+use crate::texts::{Text, Texts};
+use crate::webhooks::questions::endpoint_path;
+use crate::widgets::confirm::Question;
+use crate::widgets::timestamp::Timestamp;
+use crate::widgets::webhook_name::WebhookName;
+
+mod selection;
+
+pub use selection::Selection;
+
+/// The button above a list.
+#[derive(Template)]
+#[template(path = "console/send_again.html")]
+pub struct SendAgain {
+    page: Page,
+    /// The path of the endpoint's page.
+    path: String,
+    /// `None` if the list has a filter that a replay lacks.
+    selection: Option<Selection>,
+    /// What the button does.
+    what: Text,
+}
+
+/// The template escapes its values.
+impl HtmlSafe for SendAgain {}
+
+impl SendAgain {
+    /// `None` if the user cannot resend events.
+    pub fn new(page: &Page, endpoint: &Endpoint, path: &str, selection: Option<Selection>, what: Text) -> Option<Self> {
+        let may_resend = page.may_write() && !endpoint.paused;
+        may_resend.then(|| Self { page: page.clone(), path: path.to_owned(), selection, what })
+    }
+}
+
+#[derive(Template)]
+#[template(path = "console/nothing_to_send.html")]
+struct NothingToSend {
+    page: Page,
+    breadcrumbs: Vec<Breadcrumb>,
+    texts: &'static Texts,
+    sentences: Vec<String>,
+    /// The list, below the console's path.
+    list: String,
+}
+
+pub fn routes() -> Router<Arc<Service>> {
+    Router::new()
+        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay", post(replay))
+        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay/cancel", post(cancel))
+}
+
+async fn replay(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    form: FormData,
+) -> Result<Response, Problem> {
+    let endpoint = service.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+    let selection = Selection::of(&form)?;
+    let mut filter = selection.to_filter(&service)?;
+    if form.get("confirmed").is_empty() {
+        let plan = service.plan_replay(&at, filter).await?;
+        let page = page.in_workspace(&service, &at.workspace).await?;
+        return Ok(ask(page, &at, &endpoint, &selection, &plan));
+    }
+    // Whoever has confirmed the recent events gets only those, and whoever has confirmed all gets all or an error.
+    if form.get("only_recent").is_empty() {
+        let plan = service.plan_replay(&at, filter).await?;
+        if let Some(LeftOut::Unreadable(problem)) = plan.left_out {
+            return Err(problem);
+        }
+        filter = plan.filter;
+    }
+    // With the key, a form that is sent twice only starts one replay.
+    let key = Uuid::parse_str(form.get("key")).unwrap_or_else(|_| Uuid::new_v4());
+    let key = IdempotencyKey(Some(key.to_string()));
+    let replay = service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
+    let started = (page.texts.replay.started)(replay.matched);
+    let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
+    Ok(flash.redirect(&page, &list_of(page.texts, &at, &replay.filter).0))
+}
+
+/// Asks for confirmation, or says that there is nothing to send.
+fn ask(page: Page, at: &EndpointPath, endpoint: &Endpoint, selection: &Selection, plan: &ReplayPlan) -> Response {
+    let texts = page.texts;
+    let (list, list_name) = list_of(texts, at, &plan.filter);
+    let list = format!("{list}{}", selection.to_list_query());
+    let mut breadcrumbs = page.breadcrumbs(vec![
+        Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(at)) },
+        Breadcrumb { name: list_name.to_owned(), path: Some(list.clone()) },
+    ]);
+    let mut sentences = vec![selection.describe(texts), texts.replay.left_out.to_owned()];
+    let warning = warning(texts, plan);
+    if plan.events == 0 {
+        sentences.extend(warning);
+        breadcrumbs.push(Breadcrumb::current(texts.replay.send_again));
+        return show_as(StatusCode::UNPROCESSABLE_ENTITY, &NothingToSend { page, breadcrumbs, texts, sentences, list });
+    }
+    sentences.push(texts.replay.order.to_owned());
+    sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
+    let mut fields = selection.fields();
+    fields.extend([("key", Uuid::new_v4().to_string()), ("confirmed", "1".to_owned())]);
+    if let Some(LeftOut::Unreadable(_)) = plan.left_out {
+        fields.push(("only_recent", "1".to_owned()));
+    }
+    let question = Question {
+        title: (texts.replay.question)(plan.events),
+        warning,
+        effects: sentences,
+        fields,
+        button: texts.actions.resend.to_owned(),
+        action: format!("{}/replay", endpoint_path(at)),
+        cancel: list,
+        ..Question::default()
+    };
+    question.show(page, breadcrumbs)
+}
+
+/// Names the events that match and may not be sent.
+fn warning(texts: &Texts, plan: &ReplayPlan) -> Option<String> {
+    let mut sentences = Vec::new();
+    match plan.left_out {
+        Some(LeftOut::Unreadable(_)) => sentences.push(texts.replay.only_recent.to_owned()),
+        Some(LeftOut::Older { events, until_ms }) => {
+            sentences.push((texts.replay.older_left_out)(events, &Timestamp(until_ms).text()));
+        }
+        None => {}
+    }
+    if let Some((first, last)) = plan.gaps.first().zip(plan.gaps.last()) {
+        let since = Timestamp(first.since_ms).text();
+        let until = Timestamp(last.until_ms).text();
+        sentences.push(format!("{} {since} {} {until}.", texts.log.gap, texts.log.gap_until));
+    }
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+async fn cancel(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    let replay = service.cancel_replay(&at.workspace, &at.endpoint).await?;
+    Ok(page.context.redirect(&list_of(page.texts, &at, &replay.filter).0))
+}
+
+/// The path and the name of the list that has the events of a replay. Both lists show its progress.
+fn list_of(texts: &Texts, at: &EndpointPath, filter: &ReplayFilter) -> (String, Text) {
+    match filter.dropped {
+        Some(true) => (format!("{}/dropped", endpoint_path(at)), texts.terms.dropped_events),
+        _ => (format!("{}/attempts", endpoint_path(at)), texts.terms.events),
+    }
+}

@@ -1,0 +1,226 @@
+//! Finds a term in the values of a JSON payload, as whole words and regardless of case.
+//!
+//! A search reads every payload of a period, so this builds no tree, and its time is linear whatever the term is.
+//!
+//! Rejected: a visitor of `serde_json` for the whole payload. It changes the spelling of numbers, and refuses the lone
+//! surrogates and the huge exponents that events may have.
+
+use std::fmt;
+
+use serde::Deserializer;
+use serde::de::Visitor;
+use unicode_normalization::char::is_combining_mark;
+use unicode_normalization::{UnicodeNormalization, is_nfc};
+
+/// The longest term.
+pub const TERM_CHARS_MAX: usize = 256;
+
+/// Stands for the beginning and the end of a word. A folded text has no capital letters of its own.
+const BOUNDARY: char = 'B';
+
+/// What a person looks for in payloads. It can be personal data, so it cannot be printed.
+#[derive(Clone)]
+pub struct SearchTerm {
+    folded: String,
+    with_boundaries: String,
+}
+
+impl SearchTerm {
+    /// Returns `None` if the text is blank, or longer than [`TERM_CHARS_MAX`].
+    pub fn new(text: &str) -> Option<Self> {
+        let text = text.trim();
+        if text.is_empty() || text.chars().count() > TERM_CHARS_MAX {
+            return None;
+        }
+        let mut folded = String::new();
+        fold(text, &mut folded);
+        Some(Self { with_boundaries: with_boundaries(&folded), folded })
+    }
+
+    /// Whether a value of the payload has the term. The names of fields are not searched.
+    pub fn is_in(&self, payload: &[u8]) -> bool {
+        let Ok(mut rest) = str::from_utf8(payload) else { return false };
+        let mut folded = String::new();
+        while let Some(value) = next_value(&mut rest) {
+            folded.clear();
+            if !value.contains('\\') {
+                fold(value.trim_matches('"'), &mut folded);
+            } else if serde_json::Deserializer::from_str(value).deserialize_bytes(FoldInto(&mut folded)).is_err() {
+                continue;
+            }
+            // The first test is cheap, and almost all values fail it.
+            if folded.contains(&self.folded) && with_boundaries(&folded).contains(&self.with_boundaries) {
+                return true;
+            }
+        }
+        false
+    }
+}
+
+impl fmt::Debug for SearchTerm {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("SearchTerm").finish_non_exhaustive()
+    }
+}
+
+/// Takes the next string, number or literal from JSON, as it is written there. Skips the names of fields.
+fn next_value<'a>(json: &mut &'a str) -> Option<&'a str> {
+    let is_separator = |byte: u8| matches!(byte, b'{' | b'}' | b'[' | b']' | b',' | b':' | ..=b' ');
+    loop {
+        let rest = &json[json.bytes().position(|byte| !is_separator(byte))?..];
+        let length = if rest.starts_with('"') {
+            string_length(rest.as_bytes())?
+        } else {
+            rest.bytes().position(is_separator).unwrap_or(rest.len())
+        };
+        let (value, rest) = rest.split_at(length);
+        *json = rest;
+        if !rest.trim_ascii_start().starts_with(':') {
+            return Some(value);
+        }
+    }
+}
+
+/// The length of the string at the beginning of some JSON, with both quotation marks.
+fn string_length(json: &[u8]) -> Option<usize> {
+    let mut at = 1;
+    loop {
+        at += json.get(at..)?.iter().position(|byte| matches!(byte, b'"' | b'\\'))?;
+        if json[at] == b'"' {
+            return Some(at + 1);
+        }
+        at += 2;
+    }
+}
+
+/// Folds a string that has escapes. It is read as bytes, because it may have a lone surrogate.
+struct FoldInto<'a>(&'a mut String);
+
+impl Visitor<'_> for FoldInto<'_> {
+    type Value = ();
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("a string")
+    }
+
+    fn visit_bytes<E>(self, bytes: &[u8]) -> Result<(), E> {
+        fold(&String::from_utf8_lossy(bytes), self.0);
+        Ok(())
+    }
+}
+
+/// Appends a text in lower case, with accented letters in their composed form.
+fn fold(text: &str, folded: &mut String) {
+    if text.is_ascii() {
+        folded.push_str(text);
+        folded.make_ascii_lowercase();
+    } else if is_nfc(text) {
+        fold_letters(text.chars(), folded);
+    } else {
+        fold_letters(text.nfc(), folded);
+    }
+}
+
+fn fold_letters(letters: impl Iterator<Item = char>, folded: &mut String) {
+    for letter in letters {
+        match letter {
+            _ if letter.is_ascii() => folded.push(letter.to_ascii_lowercase()),
+            // The lower case of these letters differs from that of their counterparts in the other case.
+            'ß' | 'ẞ' => folded.push_str("ss"),
+            'ς' => folded.push('σ'),
+            'İ' | 'ı' => folded.push('i'),
+            _ => folded.extend(letter.to_lowercase()),
+        }
+    }
+}
+
+/// Puts a [`BOUNDARY`] before and after each word. A plain search then finds only whole words.
+fn with_boundaries(folded: &str) -> String {
+    let mut marked = String::with_capacity(2 * folded.len());
+    let mut is_in_word = false;
+    for letter in folded.chars() {
+        if !is_combining_mark(letter) && is_part_of_word(letter) != is_in_word {
+            marked.push(BOUNDARY);
+            is_in_word = !is_in_word;
+        }
+        marked.push(letter);
+    }
+    if is_in_word {
+        marked.push(BOUNDARY);
+    }
+    marked
+}
+
+/// Thai, Lao, Japanese and Chinese have no spaces between words, and Korean attaches endings to numbers. A match can
+/// therefore begin and end anywhere in them.
+fn is_part_of_word(letter: char) -> bool {
+    let lacks_spaces = matches!(letter, '\u{e00}'..='\u{eff}' | '\u{3000}'..='\u{9fff}' | '\u{ac00}'..='\u{d7a3}');
+    letter.is_alphanumeric() && !lacks_spaces
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn finds(term: &str, value: &str) -> bool {
+        SearchTerm::new(term).unwrap().is_in(format!(r#"{{"first": "\\", "name" : {value}}}"#).as_bytes())
+    }
+
+    #[test]
+    fn a_term_is_found_as_whole_words_in_any_case_and_spelling() {
+        for (term, value) in [
+            ("1234", "1234"),
+            ("1234", r#"[{"a": [1, "order-1234"]}]"#),
+            ("1234", r#""51234 ord_1234""#),
+            ("1234", r#""line\n1234""#),
+            ("1234", r#""\ud83d 1234""#),
+            ("1234", r#""订单1234号""#),
+            ("1-1", r#""11-1-1""#),
+            ("1.50", "[1e999, 1.50]"),
+            ("12345678901234567890123", "12345678901234567890123"),
+            ("TRUE", "true"),
+            ("@Example.com", r#""ana@example.COM""#),
+            ("NÚÑEZ", r#""Ana N\u00fan\u0303ez""#),
+            ("STRASSE", r#""Straße""#),
+            ("ΟΔΟΣ", r#""οδος""#),
+            ("a/b \"c\"", r#""a\/b \"c\": d""#),
+        ] {
+            assert!(finds(term, value), "{term} in {value}");
+        }
+    }
+
+    #[test]
+    fn parts_of_words_names_of_fields_and_syntax_are_not_found() {
+        for (term, value) in [
+            ("1234", r#"[51234, "12345", "é1234", "\u1234", {"1234": 1}]"#),
+            ("name", "1"),
+            ("1,2", "[1,2]"),
+            ("a b", r#"["a", "b"]"#),
+            ("\"", r#""a""#),
+            ("n", r#""\n""#),
+            ("cafe", r#""cafe\u0301""#),
+        ] {
+            assert!(!finds(term, value), "{term} in {value}");
+        }
+    }
+
+    #[test]
+    fn a_term_is_not_printed() {
+        assert_eq!(format!("{:?}", SearchTerm::new("marta").unwrap()), "SearchTerm { .. }");
+    }
+
+    proptest! {
+        #[test]
+        fn it_agrees_with_trying_every_place(term in r#"[bB1é"\\-]{1,3}"#, text in r#"[bB1É"\\: -]{0,12}"#) {
+            let (wanted, lower) = (term.to_lowercase(), text.to_lowercase());
+            let splits_word =
+                |at: usize| lower[..at].ends_with(char::is_alphanumeric) && lower[at..].starts_with(char::is_alphanumeric);
+            let is_at = |at: usize| lower[at..].starts_with(&wanted) && !splits_word(at) && !splits_word(at + wanted.len());
+            let payload = serde_json::json!({ &term: [text] }).to_string();
+            let is_found = SearchTerm::new(&term).unwrap().is_in(payload.as_bytes());
+            prop_assert_eq!(is_found, lower.char_indices().any(|(at, _)| is_at(at)));
+        }
+    }
+}

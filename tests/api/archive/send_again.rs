@@ -1,0 +1,130 @@
+//! *Send again* in the console, and the advice that a replay without `archive` gives (contract, section 5, *Replays*).
+
+use recadero_core::ids::WorkspaceId;
+use serde_json::json;
+
+use super::fixture::{Archived, DAY, HOUR, names};
+use crate::console::{Browser, link, location};
+use crate::service::{HttpResponse, StoreKind, lane};
+
+promises! {
+    send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept,
+    send_again_says_if_it_has_only_the_recent_events,
+    send_again_finds_dropped_events_that_the_archive_has_no_payload_of,
+    send_again_names_the_events_from_before_the_archive,
+    a_replay_without_archive_says_when_the_archive_reaches_further_back,
+}
+
+/// 70 delivered events and a dropped one, of which the store has kept nothing, and then one more of each.
+async fn with_history(kind: StoreKind) -> (Archived, String) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("e", 0..70)).await;
+    it.drop_event(&endpoint, "lost-long-ago").await;
+    it.after(8 * DAY).await.drop_event(&endpoint, "lost").await;
+    it.deliver_new(&endpoint, names("new", 0..1)).await;
+    it.after(HOUR).await;
+    (it, endpoint)
+}
+
+/// Submits the form with this class as a browser does.
+async fn submit(browser: &mut Browser, page: &HttpResponse, class: &str) -> HttpResponse {
+    let form = page.text.split_once(&format!("{class}\" method=\"post\" action=\"")).expect(&page.text).1;
+    let (action, form) = form.split("</form>").next().unwrap().split_once('"').unwrap();
+    let inputs = form.split("type=\"hidden\" name=\"").skip(1).map(|input| Vec::from_iter(input.split('"')));
+    browser.post(action, &Vec::from_iter(inputs.map(|parts| (parts[0], parts[2])))).await
+}
+
+/// Opens a list of the endpoint, and presses *Send again*.
+async fn ask(browser: &mut Browser, endpoint: &str, list: &str) -> HttpResponse {
+    let page = browser.get(&format!("{}/{list}", endpoint.replace("/v1", "/console"))).await;
+    submit(browser, &page, "send-again").await
+}
+
+async fn send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept(kind: StoreKind) {
+    let (it, endpoint) = with_history(kind).await;
+    let mut browser = Browser::of(&it, "acme", false).await;
+    for (list, expected) in [
+        ("attempts", "Resend 73 events?"),
+        ("attempts?outcome=delivered&event_type=message.sent", "Resend 71 events?"),
+        ("attempts?outcome=failed", "Resend 2 events?"),
+        ("attempts?day=2026-01-09", "Resend 2 events?"),
+        ("attempts?until=2026-01-09T00:00", "Resend 71 events?"),
+        ("dropped", "Resend 2 events?"),
+        ("dropped?since=2026-01-05T00:00", "Resend 1 event?"),
+        ("dropped?reason=discarded", "No stored events match."),
+    ] {
+        let question = ask(&mut browser, &endpoint, list).await.text;
+        assert!(question.contains(expected), "{list}: {question}");
+    }
+    let nothing = ask(&mut browser, &endpoint, "attempts?event_type=contact.created").await.text;
+    assert!(link(&nothing, "Change the filters").unwrap().ends_with("/attempts?event_type=contact.created"));
+    let by_status = browser.get(&format!("{}/attempts?status=5xx", endpoint.replace("/v1", "/console"))).await.text;
+    assert!(!by_status.contains("Send again") && by_status.contains("cannot be resent together"), "{by_status}");
+
+    let question = ask(&mut browser, &endpoint, "attempts?contact_id=of-e-0").await;
+    assert!(question.text.contains("Resend 1 event?") && question.text.contains("Contact ID: of-e-0"), "{question:?}");
+    for _ in 0..2 {
+        location(&submit(&mut browser, &question, "question").await);
+    }
+    let replay = it.store.replay(&WorkspaceId::trusted("acme"), &lane(&endpoint, 0).endpoint).await.unwrap().unwrap();
+    assert_eq!((replay.version, replay.matched, replay.filter.archive), (1, 1, true));
+}
+
+async fn send_again_says_if_it_has_only_the_recent_events(kind: StoreKind) {
+    let (mut it, endpoint) = with_history(kind).await;
+    let mut browser = Browser::of(&it, "acme", false).await;
+    let all = ask(&mut browser, &endpoint, "dropped").await;
+    it.set_away(true);
+    it.restart().await;
+    browser.address = it.address;
+    assert_eq!(submit(&mut browser, &all, "question").await.status, 503, "it sends no fewer than it has promised");
+    assert_eq!(ask(&mut browser, &endpoint, "dropped?until=2026-01-05").await.status, 503);
+    let recent = ask(&mut browser, &endpoint, "dropped").await;
+    assert!(recent.text.contains("Resend 1 event?") && recent.text.contains("only the most recent"), "{recent:?}");
+    it.set_away(false);
+    location(&submit(&mut browser, &recent, "question").await);
+    assert_eq!(it.get(&format!("{endpoint}/replay")).await.body["matched"], 1, "and no more");
+}
+
+async fn send_again_finds_dropped_events_that_the_archive_has_no_payload_of(kind: StoreKind) {
+    let (it, endpoint) = with_history(kind).await;
+    it.put("/v1/workspaces/acme", r#"{"plan": "advanced", "keep_payloads": false}"#).await;
+    let question = ask(&mut Browser::of(&it, "acme", false).await, &endpoint, "dropped").await.text;
+    assert!(question.contains("Resend 1 event?"), "{question}");
+}
+
+async fn send_again_names_the_events_from_before_the_archive(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.put("/v1/workspaces/acme", r#"{"plan": "advanced", "log_days": 1}"#).await;
+    it.drop_event(&endpoint, "lost").await;
+    it.after(2 * DAY).await.deliver_new(&endpoint, names("e", 0..70)).await;
+    let mut browser = Browser::of(&it, "acme", false).await;
+    let question = ask(&mut browser, &endpoint, "attempts").await.text;
+    assert!(
+        question.contains("Resend 70 events?") && question.contains("leaves out 1 event from before"),
+        "{question}"
+    );
+    assert!(ask(&mut browser, &endpoint, "attempts?until=2026-01-02").await.text.contains("Resend 1 event?"));
+}
+
+async fn a_replay_without_archive_says_when_the_archive_reaches_further_back(kind: StoreKind) {
+    let (mut it, endpoint) = with_history(kind).await;
+    let path = format!("{endpoint}/replay");
+    let of_first = r#"{"filter": {"contact_id": "of-e-0"}}"#;
+    let replay = it.post(&path, of_first).await.body;
+    assert_eq!((&replay["matched"], &replay["archive_matched"]), (&json!(0), &json!(1)), "{replay}");
+    let filter = json!({"contact_id": "of-e-0", "since": replay["archive_since"]});
+    for request in [
+        json!({"dry_run": true, "archive": true, "filter": filter}),
+        json!({"dry_run": true, "filter": {"contact_id": "of-new-0"}}),
+    ] {
+        let counted = it.post(&path, &request.to_string()).await.body;
+        assert_eq!((&counted["matched"], counted.get("note")), (&json!(1), None), "{request}");
+    }
+    it.set_away(true);
+    it.restart().await;
+    let replay = it.post(&path, of_first).await.body;
+    assert!(replay["note"].is_string() && replay.get("archive_matched").is_none(), "{replay}");
+}
