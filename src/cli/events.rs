@@ -260,7 +260,12 @@ async fn show(target: &Target) -> anyhow::Result<()> {
         Some(endpoint) => {
             let EndpointFacts { url, status } = target.endpoint_facts(&client, endpoint).await?;
             head.push('\n');
-            head += &output::fields([("state", event.text("state")), ("url", url), ("endpoint status", status)]);
+            head += &output::fields([
+                ("state", state(&event.to_value())),
+                ("reason", event.text("reason")),
+                ("current url", url),
+                ("endpoint status", status),
+            ]);
             output::attempts(event.value("attempts").as_array().map_or(&[], Vec::as_slice))
         }
         None => table_of_deliveries(target, &client, &event).await?,

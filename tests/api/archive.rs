@@ -8,6 +8,7 @@ mod pages;
 mod privacy;
 mod replays;
 mod send_again;
+mod states;
 
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;

@@ -104,6 +104,9 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
 pub fn describe(replay: &Record) -> String {
     let (resent, matched) = (replay.value("resent"), replay.value("matched"));
     match replay.text("state").as_str() {
+        "" if replay.value("partial") == true => {
+            format!("about {matched} to resend (dry run; a partial count, so shorten the period for an exact one)")
+        }
         "" => format!("{matched} to resend (dry run)"),
         state => format!("{state}, {resent} of {matched} resent"),
     }

@@ -186,3 +186,29 @@ async fn an_erasure_says_if_nothing_matched(kind: StoreKind) {
     assert!(receipt.contains("data was erased") && !receipt.contains("Nothing matched"), "only the archive had it");
     assert_eq!(found(&it, "77").await, "");
 }
+
+#[tokio::test]
+async fn a_long_log_is_searched_in_steps_and_its_last_event_can_be_sent_again() {
+    let it = Archived::start(StoreKind::Memory).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("order", 1234..1235)).await;
+    it.after(DAY).await.deliver_new(&endpoint, names("e", 10_000..30_010)).await;
+    it.after(8 * DAY).await;
+    let first = it.get(&format!("{EVENTS}?contains=1234")).await.body;
+    assert_eq!(
+        json!([first["data"], first["stopped_early"], first["searched_since"]]),
+        json!([[], true, "2026-01-02T00:00:00.000Z"])
+    );
+
+    let mut browser = Browser::of(&it, "acme", false).await;
+    let mut page = browser.get(&format!("{PAGE}?query=1234")).await;
+    assert!(page.text.contains("hx-trigger=\"load\"") && !page.text.contains("No event was found."), "{page:?}");
+    while let Some(next) = link(&page.text, "Look further back") {
+        page = browser.get(&next).await;
+    }
+    assert_eq!(rows(&page.text), ["order-1234 Delivered"]);
+
+    let replay = format!("{}/replay", endpoint.replace("/v1", "/console"));
+    let question = browser.send(&page, &replay, &[("contact_id", "of-e-30009")]).await.text;
+    assert!(question.contains("Resend 1 event?") || question.contains("too many events to count"), "{question}");
+}

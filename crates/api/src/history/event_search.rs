@@ -248,7 +248,7 @@ impl From<StoredEvent> for FoundEvent {
             id: event.id,
             event_type: event.event_type,
             at_ms: event.at_ms,
-            deliveries: event.deliveries.into_iter().map(|(endpoint, state)| (endpoint, Some(state))).collect(),
+            deliveries: event.deliveries,
             has_more_deliveries: false,
         }
     }

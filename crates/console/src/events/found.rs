@@ -13,9 +13,8 @@ use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::parsing::search_term::TERM_CHARS_MAX;
-use recadero_core::store::history;
 
-use super::event::event_state::EventState;
+use super::event::event_state::badge;
 use super::workspace_event;
 use crate::frame::page::Page;
 use crate::texts::{Text, Texts};
@@ -208,15 +207,6 @@ impl Reach {
         if stored.waiting_left > 0 {
             self.notes.push(((own.waiting_left)(stored.waiting_left), None));
         }
-    }
-}
-
-/// The class and the label of a state in a history.
-pub fn badge(texts: &Texts, state: Option<history::EventState>) -> (&'static str, Text) {
-    match state.map(EventState::of_history) {
-        Some(EventState::Queued) => ("warn", texts.event_list.waiting),
-        Some(state) => (state.class(), state.label(texts)),
-        None => ("", texts.workspace_events.unknown),
     }
 }
 

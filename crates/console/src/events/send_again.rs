@@ -98,7 +98,10 @@ async fn replay(
     let key = Uuid::parse_str(form.get("key")).unwrap_or_else(|_| Uuid::new_v4());
     let key = IdempotencyKey(Some(key.to_string()));
     let replay = service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
-    let started = (page.texts.replay.started)(replay.matched);
+    let started = match replay.matched {
+        0 => page.texts.replay.started_uncounted.to_owned(),
+        matched => (page.texts.replay.started)(matched),
+    };
     let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
     Ok(flash.redirect(&page, &list_of(page.texts, &at, &replay.filter).0))
 }
@@ -114,7 +117,7 @@ fn ask(page: Page, at: &EndpointPath, endpoint: &Endpoint, selection: &Selection
     ]);
     let mut sentences = vec![selection.describe(texts), texts.replay.left_out.to_owned()];
     let warning = warning(texts, plan);
-    if plan.events == 0 {
+    if plan.events == 0 && !plan.is_estimate {
         sentences.extend(warning);
         breadcrumbs.push(Breadcrumb::current(texts.replay.send_again));
         return show_as(StatusCode::UNPROCESSABLE_ENTITY, &NothingToSend { page, breadcrumbs, texts, sentences, list });
@@ -123,11 +126,12 @@ fn ask(page: Page, at: &EndpointPath, endpoint: &Endpoint, selection: &Selection
     sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
     let mut fields = selection.fields();
     fields.extend([("key", Uuid::new_v4().to_string()), ("confirmed", "1".to_owned())]);
-    if let Some(LeftOut::Unreadable(_)) = plan.left_out {
+    if let Some(LeftOut::Unreadable(_) | LeftOut::Uncounted) = plan.left_out {
         fields.push(("only_recent", "1".to_owned()));
     }
+    let title = if plan.is_estimate { texts.replay.question_estimated } else { texts.replay.question };
     let question = Question {
-        title: (texts.replay.question)(plan.events),
+        title: title(plan.events),
         warning,
         effects: sentences,
         fields,
@@ -139,11 +143,15 @@ fn ask(page: Page, at: &EndpointPath, endpoint: &Endpoint, selection: &Selection
     question.show(page, breadcrumbs)
 }
 
-/// Names the events that match and may not be sent.
+/// Says why the count may be wrong, and which matching events may not be sent.
 fn warning(texts: &Texts, plan: &ReplayPlan) -> Option<String> {
     let mut sentences = Vec::new();
+    if plan.is_estimate {
+        sentences.push(texts.replay.estimated.to_owned());
+    }
     match plan.left_out {
         Some(LeftOut::Unreadable(_)) => sentences.push(texts.replay.only_recent.to_owned()),
+        Some(LeftOut::Uncounted) => sentences.push(texts.replay.older_uncounted.to_owned()),
         Some(LeftOut::Older { events, until_ms }) => {
             sentences.push((texts.replay.older_left_out)(events, &Timestamp(until_ms).text()));
         }

@@ -116,11 +116,7 @@ async fn erase(
         receipt,
         no_match,
         ended: Timestamp(service.now_ms()),
-        archive_deadline: if has_uncounted == Some(false) && no_match.is_some() {
-            None
-        } else {
-            service.archive_deadline_ms().map(Timestamp)
-        },
+        archive_deadline: service.archive_deadline_ms().map(Timestamp),
         page,
     }))
 }

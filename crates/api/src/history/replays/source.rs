@@ -20,6 +20,8 @@ pub struct ReplayPlan {
     /// The filter to start it with.
     pub filter: ReplayFilter,
     pub events: u64,
+    /// Whether the period is too long to count. `events` can then be 0 although some match.
+    pub is_estimate: bool,
     /// The times within the period of which events may be missing.
     pub gaps: Vec<Gap>,
     pub left_out: Option<LeftOut>,
@@ -29,6 +31,8 @@ pub struct ReplayPlan {
 pub enum LeftOut {
     /// Any that only the archive has, because it cannot be read.
     Unreadable(Problem),
+    /// Any dropped events that only the archive has. Finding them takes long, so those of the store are sent first.
+    Uncounted,
     /// Those that are older than the archive. A replay of the period before this time sends them.
     Older { events: u64, until_ms: u64 },
 }
@@ -54,13 +58,22 @@ impl Service {
         let before_archive =
             ReplayFilter { until_ms: Some(since_ms.min(filter.period().end)), ..stored.filter.clone() };
         let older = self.plan_from(at, before_archive).await?.events;
-        let has_more = archived.events > stored.events.saturating_sub(older);
-        let has_all = archived.events > 0 && older == 0 && archived.gaps.is_empty();
-        // The store dates a resent event by its latest copy, so the archive knows better which events a period has.
-        if has_more || has_all && includes_delivered(&filter) {
+        let recent = stored.events.saturating_sub(older);
+        let needs_archive = if archived.events > recent {
+            true
+        } else if includes_delivered(&filter) {
+            // The store dates a resent event by its latest copy, so the archive knows better which events a period has.
+            archived.is_estimate || archived.events > 0 && older == 0 && archived.gaps.is_empty()
+        } else {
+            archived.is_estimate
+                && (stored.events == 0 || self.endpoint(&at.workspace, &at.endpoint).await?.dropped.gone > 0)
+        };
+        if needs_archive {
             let left_out = (older > 0).then_some(LeftOut::Older { events: older, until_ms: since_ms });
-            return Ok(ReplayPlan { left_out, ..archived });
+            let events = if archived.is_estimate { archived.events.max(recent) } else { archived.events };
+            return Ok(ReplayPlan { events, left_out, ..archived });
         }
+        stored.left_out = archived.is_estimate.then_some(LeftOut::Uncounted);
         stored.gaps = archived.gaps;
         Ok(stored)
     }
@@ -91,15 +104,18 @@ impl Service {
         }
         // The store forgets delivered events as new ones arrive, even between a dry run and its replay.
         let wants_whole_period = filter.since_ms.is_some() && includes_delivered(filter) && archived.events > 0;
-        Ok(wants_whole_period.then_some(FurtherBack { since_ms, events: None }))
+        Ok((wants_whole_period || archived.is_estimate).then_some(FurtherBack { since_ms, events: None }))
     }
 
-    /// The archive's plan, and the time at which the archive begins. `None` without an archive.
+    /// The archive's plan, and the time at which the archive begins. `None` if no archive has payloads.
     async fn plan_from_archive(
         &self,
         at: &EndpointPath,
         filter: &ReplayFilter,
     ) -> Result<Option<(ReplayPlan, u64)>, Problem> {
+        if !self.logs_payloads(&at.workspace).await? {
+            return Ok(None);
+        }
         let Some(reach) = self.archive_reach(&at.workspace).await? else { return Ok(None) };
         let filter =
             ReplayFilter { archive: true, since_ms: filter.since_ms.or(Some(reach.since_ms)), ..filter.clone() };
@@ -108,9 +124,9 @@ impl Service {
 
     /// The plan for the source that a filter names.
     async fn plan_from(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
-        let (events, _) = self.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
+        let counted = self.count_replay(&at.workspace, &at.endpoint, &filter).await?;
         let gaps = self.gaps(&at.workspace, &filter).await?;
-        Ok(ReplayPlan { filter, events, gaps, left_out: None })
+        Ok(ReplayPlan { filter, events: counted.events, is_estimate: counted.is_partial, gaps, left_out: None })
     }
 }
 
