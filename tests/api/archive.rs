@@ -1,6 +1,9 @@
 //! The routes and pages with an archive (contract, section 5, *Archive*). The store keeps next to no history here.
 
+mod completeness;
 mod contains;
+mod costs;
+mod damage;
 mod event_log;
 mod fixture;
 mod following;

@@ -1,10 +1,11 @@
 //! Why work on the archive fails.
 
 use std::io;
-use std::path::PathBuf;
 
+use recadero_core::clock::rfc3339;
 use recadero_core::security::tls::advice;
 use recadero_core::store::StoreError;
+use recadero_core::store::journal::Gap;
 
 pub type Result<T> = std::result::Result<T, Error>;
 
@@ -18,13 +19,13 @@ pub enum Error {
     /// The object storage has failed.
     #[error("the archive's storage has failed: {}", with_cause(.0))]
     Storage(#[from] object_store::Error),
-    /// The root certificates for the object storage cannot be used.
-    #[error("cannot use {}, the file in AWS_CA_BUNDLE: {cause}", file.display())]
-    Roots {
-        /// Its path.
-        file: PathBuf,
-        /// What is wrong with it.
-        cause: String,
+    /// One of the variables `AWS_*` cannot be used.
+    #[error("{name}: {problem}")]
+    Variable {
+        /// Its name.
+        name: String,
+        /// What is wrong with it. This has no secret.
+        problem: String,
     },
     /// The archive is not the store's.
     #[error(transparent)]
@@ -39,6 +40,19 @@ pub enum Error {
         file: String,
         /// What is wrong with it.
         cause: String,
+    },
+    /// Files are missing.
+    #[error(
+        "the archive lacks files with records from {} to {}; correct RECADERO_ARCHIVE_URL or bring the files back. If they are \
+         lost, repeat the erasures of that period, and then create the empty file {stand_in}",
+        rfc3339(period.since_ms),
+        rfc3339(period.until_ms)
+    )]
+    Hole {
+        /// When their records were made.
+        period: Gap,
+        /// The path of a file by which an operator accepts the loss.
+        stand_in: String,
     },
     /// An entry of a readable file cannot be decoded.
     #[error("the archive has an entry that this release cannot read")]

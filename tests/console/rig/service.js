@@ -24,16 +24,12 @@ class Service {
         return new Service(url, token, [dev]);
     }
 
-    /** Starts the README's service, `recadero dev --empty --preset general`. */
+    /** Starts `recadero dev --empty --preset general`, which disables a failing endpoint at once. */
     static async empty() {
-        const [httpPort, opsPort] = await freePorts(2);
-        const dev = new Process("dev", [BINARY, "dev", "--empty", "--preset", "general"], {
-            RECADERO_HTTP_ADDR: `127.0.0.1:${httpPort}`,
-            RECADERO_OPS_ADDR: `127.0.0.1:${opsPort}`,
-            RECADERO_ADMIN_TOKENS: ADMIN_TOKEN,
-        });
-        await until("dev to be ready", async () => (await fetch(`http://127.0.0.1:${opsPort}/readyz`)).ok);
-        return new Service(`http://127.0.0.1:${httpPort}`, ADMIN_TOKEN, [dev]);
+        const command = [BINARY, "dev", "--empty", "--preset", "general", "--retry-delays", "10ms", "--http-addr", "127.0.0.1:0"];
+        const dev = new Process("dev", command, { RECADERO_ADMIN_TOKENS: ADMIN_TOKEN });
+        const [, url] = await dev.waitForOutput(/API: +(\S+) /);
+        return new Service(url, ADMIN_TOKEN, [dev]);
     }
 
     /** Starts `recadero serve`. `variables` are additional environment variables, and `ofRedis` those of Redis. */

@@ -11,7 +11,7 @@ use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::archive::Archive;
 use recadero_core::store::event_log::{Delivery, EventPage, EventQuery, LogCursor, LoggedEvent};
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG};
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_ORDERED_LOG};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -86,6 +86,9 @@ pub struct LoggedEventView {
     deliveries: Vec<DeliveryView>,
     /// Whether the list has left deliveries out. Retrieve the event to get all.
     has_more_deliveries: bool,
+    /// Present and true if deliveries may be missing or outdated, because a part of the archive cannot be read.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    incomplete: bool,
     /// The payload, exactly as it is sent. Null if it is not kept. Absent if the token lacks `payloads:read`, and in a list
     /// without `payloads=true`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -126,7 +129,7 @@ pub struct EventPageView {
     /// Present and true if the search has stopped before the page was full. Continue with `next_cursor`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     stopped_early: bool,
-    /// Present and true if events may be missing, because of `gaps` or because the archive cannot be read.
+    /// Present and true if events or deliveries may be missing, because of `gaps` or because the archive cannot be read.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     incomplete: bool,
     /// The times that this page has passed, of which events may be missing. Absent if there are none.
@@ -153,7 +156,10 @@ pub struct EventPageView {
 }
 
 impl LoggedEventView {
-    fn new(LoggedEvent { event, deliveries, has_more_deliveries }: LoggedEvent, with_payload: bool) -> Self {
+    fn new(
+        LoggedEvent { event, deliveries, has_more_deliveries, is_incomplete }: LoggedEvent,
+        with_payload: bool,
+    ) -> Self {
         Self {
             payload: with_payload.then(|| serde_json::from_slice(&event.body).ok()),
             event_id: event.id,
@@ -161,6 +167,7 @@ impl LoggedEventView {
             received_at: rfc3339(event.at_ms),
             deliveries: deliveries.into_iter().map(DeliveryView::from).collect(),
             has_more_deliveries,
+            incomplete: is_incomplete,
         }
     }
 
@@ -225,7 +232,7 @@ pub async fn list(
     params: Params,
 ) -> Result<Json<EventPageView>, Problem> {
     audit::describe_void();
-    let query = read_query(&service, &params)?;
+    let query = read_query(&service, &workspace, &params)?;
     if query.with_payloads && !caller.has(Scopes::PAYLOADS_READ) {
         let detail = "this token lacks the scope payloads:read, which a list with payloads needs";
         return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
@@ -252,7 +259,7 @@ pub async fn list(
     let searched_since_ms = page.next.map_or(page.kept_since_ms.max(query.period().start), |next| next.at_ms);
     Ok(Json(EventPageView {
         data,
-        next_cursor: page.next.map(|cursor| encode_cursor(&cursor.to_string())),
+        next_cursor: page.next.map(|cursor| encode_cursor(&cursor_text(&service, &workspace, cursor))),
         has_more: page.has_more,
         stopped_early: page.has_stopped_early,
         incomplete: page.is_incomplete,
@@ -313,7 +320,12 @@ async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<Str
     Ok(format!("{detail}. Also, {unrouted}"))
 }
 
-fn read_query(service: &Service, params: &Params) -> Result<EventQuery, Problem> {
+/// A cursor names its workspace, because it would skip events in the log of another.
+fn cursor_text(service: &Service, workspace: &WorkspaceId, cursor: LogCursor) -> String {
+    if service.store.format() >= FORMAT_ORDERED_LOG { format!("{cursor}@{workspace}") } else { cursor.to_string() }
+}
+
+fn read_query(service: &Service, workspace: &WorkspaceId, params: &Params) -> Result<EventQuery, Problem> {
     params.allow_only(&[
         "limit",
         "cursor",
@@ -337,7 +349,7 @@ fn read_query(service: &Service, params: &Params) -> Result<EventQuery, Problem>
         contains: params.get("contains").map(|text| SearchTerm::new(text).ok_or_else(invalid_term)).transpose()?,
         since_ms,
         until_ms,
-        cursor: params.cursor(LogCursor::parse)?,
+        cursor: params.cursor(|text| LogCursor::parse(text.strip_suffix(&format!("@{workspace}")).unwrap_or(text)))?,
         is_ascending: params.one_of("order", ["desc", "asc"], |order| order)? == Some("asc"),
         with_payloads: params.one_of("payloads", ["true", "false"], |choice| choice)? == Some("true"),
         limit: params.limit()?,

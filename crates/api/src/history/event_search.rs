@@ -146,13 +146,9 @@ impl Service {
         let in_log = if self.has_archive() { self.workspace_event(workspace, id).await } else { Ok(None) };
         if let Ok(Some(logged)) = in_log {
             let event = FoundEvent::from(&logged);
+            let reach = SearchReach { is_incomplete: logged.is_incomplete, ..SearchReach::default() };
             let payload = (!logged.event.body.is_empty()).then_some(logged.event);
-            return Ok(Some(EventWithPayload {
-                event,
-                payload,
-                has_arrival_time: true,
-                reach: SearchReach::default(),
-            }));
+            return Ok(Some(EventWithPayload { event, payload, has_arrival_time: true, reach }));
         }
         let mut stored =
             self.stored_events(workspace, &Wanted { event: Some(id.clone()), ..Wanted::default() }).await?;
