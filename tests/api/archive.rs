@@ -1,6 +1,7 @@
 //! The routes and pages with an archive (contract, section 5, *Archive*). The store keeps next to no history here.
 
 mod completeness;
+mod contains;
 mod costs;
 mod damage;
 mod event_log;
@@ -9,6 +10,7 @@ mod following;
 mod pages;
 mod privacy;
 mod replays;
+mod send_again;
 mod states;
 
 use recadero_core::attempts::attempt::{FailureReason, Outcome};

@@ -10,7 +10,10 @@ pub(crate) mod event_log;
 #[doc(hidden)]
 pub mod event_record;
 #[doc(hidden)]
+pub mod event_search;
+#[doc(hidden)]
 pub mod events;
+pub(crate) mod log_extent;
 pub(crate) mod queue;
 #[doc(hidden)]
 pub mod replays;
