@@ -171,7 +171,7 @@ impl<F> Comparison<'_, F> {
         let may_be_undelivered = !is_accepted || has_later_copy && !is_remembered;
         let is_true = match state {
             "delivered" => is_accepted,
-            "waiting" => self.waits(id),
+            "waiting" => may_be_undelivered && self.waits(id),
             "dropped" => may_be_undelivered && !self.waits(id),
             "skipped" => may_be_undelivered && truth.erased.contains(id),
             "unknown" => !truth.must_be_known(id) && (!self.waits(id) || truth.erased.contains(id)),

@@ -209,11 +209,23 @@ impl Owner {
             return;
         }
         self.diary.push(format!("skip {id}"));
+        if self.random.random_bool(0.3) {
+            self.given_up.insert((self.at, id.clone()));
+            let printed =
+                self.site.output(&["events", "skip", "--workspace", "acme", id, "--endpoint", &truth.endpoint]).await;
+            let is_listed = self
+                .site
+                .rows(&truth.route("/sequence"))
+                .await
+                .iter()
+                .any(|it| id_of(it) == id && it["reason"] == "discarded");
+            self.findings.expect("`events skip` does what the console offers", is_listed, || printed);
+            return self.compare_with(id.clone(), false).await;
+        }
         let page = self.site.found(&path).await.unwrap();
         let form = between(&page, "question\"", "</form>").next().unwrap();
-        let fields = between(form, "type=\"hidden\" name=\"", "\">").map(|field| field.replace("\" value=\"", "="));
         let before = self.endpoint().await;
-        let response = self.site.request("POST", &path, Vec::from_iter(fields).join("&")).await;
+        let response = self.site.request("POST", &path, hidden_fields(form)).await;
         self.findings.expect("a skip that is offered works", response.status() == 303, || words(response.body()));
         self.given_up.insert((self.at, id.clone()));
         let question = words(form);
@@ -255,9 +267,10 @@ impl Owner {
         let replay = self.site.json(&before.route("/replay")).await;
         let sent = self.truth().requests.split_off(before.requests.len());
         for request in &sent {
-            // An owner who has resent a delivered event may still want the copy that was dropped.
+            // The dropped list also has the dropped copies of delivered events.
             let newest = sequence.iter().filter(|entry| id_of(entry) == request.id).map(number_of).max();
-            let was_missing = newest.is_none() || before.accepted_as(&request.id) < newest;
+            let accepted = before.accepted_as(&request.id);
+            let was_missing = accepted.is_none() || !from_archive && (newest.is_none() || accepted < newest);
             self.findings.expect(ONLY_DROPPED, was_missing, || format!("{request:?}"));
         }
         let evidence =
@@ -270,9 +283,32 @@ impl Owner {
         self.findings.expect("what a replay has resent arrives", replay["resent"] == sent.len(), evidence);
     }
 
+    /// Presses *Send again* for the dropped events, and confirms.
+    async fn send_again(&mut self) {
+        self.diary.push("send again".to_owned());
+        let before = self.truth();
+        let path = before.page("/replay");
+        let list = self.site.found(&before.page("/dropped")).await.unwrap();
+        let Some(button) = between(&list, &format!("action=\"{path}\""), "</form>").next().map(hidden_fields) else {
+            return;
+        };
+        let page = self.site.request("POST", &path, button).await.into_body();
+        let Some(form) = between(&page, "question\"", "</form>").next() else { return };
+        assert_eq!(self.site.request("POST", &path, hidden_fields(form)).await.status(), 303);
+        self.until_idle().await;
+        let question = words(form);
+        let count = question.split(' ').find_map(|word| word.parse().ok());
+        let sent = self.truth().requests.len() - before.requests.len();
+        self.findings
+            .expect("a confirmation counts what is sent", count == Some(sent), || format!("{sent}: {question}"));
+        let dropped = self.endpoint().await["dropped"].take();
+        self.findings
+            .expect("sending all again empties the dropped list", dropped["events"] == 0, || dropped.to_string());
+    }
+
     async fn get_everything_back(&mut self) {
+        self.send_again().await;
         if self.truth().has_archive {
-            self.replay_dropped(true, "2020-01-01").await;
             let missing = self.missing(&self.truth().published);
             self.findings.expect("the archive brings back every event", missing.is_empty(), || format!("{missing:?}"));
         }
@@ -371,4 +407,10 @@ impl Owner {
     pub fn one_of<T: Clone>(&mut self, values: &[T]) -> T {
         values[self.random.random_range(0..values.len())].clone()
     }
+}
+
+/// What a browser would post for a form without inputs.
+fn hidden_fields(form: &str) -> String {
+    let fields = between(form, "type=\"hidden\" name=\"", "\">").map(|field| field.replace("\" value=\"", "="));
+    Vec::from_iter(fields).join("&")
 }

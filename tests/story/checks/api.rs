@@ -14,6 +14,7 @@ impl<F: FrontEnds> Comparison<'_, F> {
         }
         if self.truth.has_archive {
             self.event_log(sample).await;
+            self.search(&sample[0]).await;
         }
     }
 
@@ -42,6 +43,12 @@ impl<F: FrontEnds> Comparison<'_, F> {
         for row in self.site.rows(&truth.route("/attempts")).await.iter().filter(|row| row["outcome"] != "skipped") {
             let request = unlisted.iter().rposition(|request| describes(row, request)).map(|at| unlisted.remove(at));
             self.expect_of("each listed attempt was made", id_of(row), request.is_some(), row);
+            if let Some(request) = request.filter(|request| request.status != 200) {
+                let is_automatic = row["consequence"] == "automatic_try";
+                let is_true = request.was_disabled.is_none_or(|was_disabled| was_disabled == is_automatic)
+                    && (row["consequence"] != "dropped" || !truth.holds);
+                self.expect_of("a failure has its true consequence", id_of(row), is_true, row);
+            }
         }
         for request in unlisted {
             let may_lack = !truth.must_be_known(&request.id);
@@ -70,6 +77,7 @@ impl<F: FrontEnds> Comparison<'_, F> {
             return self.expect_of("an erased payload is not shown", id, event["payload"].is_null(), &event);
         }
         self.expect_of("an archived event is found", id, !event.is_null() || !truth.must_be_known(id), "404");
+        self.expect_state("an endpoint's event has the true state", id, event["state"].as_str().unwrap_or("unknown"));
         let has_place = event["queue"].is_object();
         self.expect_of("an event has a place in the queue while it waits", id, has_place == self.waits(id), has_place);
         let headers = &event["headers"];
@@ -78,7 +86,20 @@ impl<F: FrontEnds> Comparison<'_, F> {
             let is_true = headers["x-webhook-sequence"].as_str() == Some(&last.sequence.to_string())
                 && (last.has_own_header || headers["x-setting"].is_null());
             self.expect_of("the headers that are shown were sent", id, is_true, headers);
+            let is_true = event["url"].as_str().is_none_or(|url| url.ends_with(&last.path));
+            self.expect_of("the URL that is shown was used", id, is_true, &event["url"]);
         }
+    }
+
+    /// Each body has its event's id.
+    async fn search(&mut self, id: &str) {
+        let page = self.site.json(&format!("/v1/workspaces/{}/events?contains={id}", self.truth.workspace)).await;
+        let found = Vec::from_iter(page["data"].as_array().unwrap().iter().map(id_of));
+        let is_true = match found.is_empty() {
+            true => !self.truth.must_be_known(id),
+            false => found.iter().all(|other| *other == id) && !self.truth.erased.contains(id),
+        };
+        self.expect_of("a search of bodies finds what is kept", id, is_true, &page);
     }
 
     async fn event_log(&mut self, sample: &[String]) {

@@ -94,6 +94,9 @@ impl<F: FrontEnds> Comparison<'_, F> {
 /// The first badge in a piece of HTML, in the words of the API.
 fn state_in(html: &str) -> String {
     let label = words(between(html, "class=\"state", "</span>").next().unwrap()).to_lowercase();
+    if label == "result not known" {
+        return "unknown".to_owned();
+    }
     let is_waiting = ["queued", "waiting", "held"].iter().any(|word| label.starts_with(word));
     if is_waiting { "waiting".to_owned() } else { label }
 }
