@@ -433,7 +433,7 @@ const fn stored<R: Record>() -> Definition {
     (R::NAME, R::FIELDS, R::stored_lua)
 }
 
-const RECORDS: [Definition; 21] = [
+const RECORDS: [Definition; 22] = [
     stored::<EndpointRecord>(),
     stored::<LaneRecord>(),
     stored::<HealthRecord>(),
