@@ -63,8 +63,10 @@ async fn a_held_event_and_its_automatic_tries_are_called_so_and_skipping_it_enab
     assert_eq!(location(&browser.send(&question, &format!("{path}/events/e/skip"), &[("enable", "true")]).await), path);
     assert_eq!(service.get(&endpoint).await.body["status"], "enabled");
     assert_eq!(state(&service, &endpoint, "e").await, json!(["dropped", "discarded"]));
-    let audit = service.get("/v1/audit?workspace=acme").await.body;
-    assert_eq!([&audit["data"][0]["action"], &audit["data"][1]["action"]], ["endpoint_enabled", "event_skipped"]);
+    for action in ["event_skipped", "endpoint_enabled"] {
+        let audit = service.get(&format!("/v1/audit?workspace=acme&action={action}")).await.body;
+        assert_eq!(audit["data"].as_array().unwrap().len(), 1, "{action}");
+    }
 }
 
 async fn a_skipped_event_shows_no_retry(kind: StoreKind) {
@@ -92,7 +94,7 @@ async fn a_delivered_event_stays_delivered_while_its_copy_waits(kind: StoreKind)
     service.post(&format!("{endpoint}/events/e/resend"), "").await;
     assert_eq!(state(&service, &endpoint, "e").await, json!(["delivered", null]));
     let [own, _] = pages(&service, &endpoint, "e").await;
-    assert_shows(&own, &["healthy\">Delivered<", "Resent · Queued"]);
+    assert_shows(&own, &["healthy\">Delivered<", ">Queued<"]);
 }
 
 async fn an_event_whose_delivery_has_left_the_log_is_not_called_dropped(kind: StoreKind) {

@@ -8,7 +8,7 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT};
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT, FORMAT_REQUEUED};
 use recadero_core::store::{Result, StoreError};
 
 use crate::admin::writers::Writers;
@@ -139,8 +139,13 @@ impl RedisStore {
             replication,
             _watch: Arc::new(watch.await),
             failures: Arc::default(),
-            policy_arguments: [(FORMAT_OLDEST_SERVED, false), (FORMAT_COMPACT, false), (FORMAT_ARCHIVE, true)]
-                .map(|(format, archives)| schema::policy_argument(&options.policy, format, archives)),
+            policy_arguments: [
+                (FORMAT_OLDEST_SERVED, false),
+                (FORMAT_COMPACT, false),
+                (FORMAT_ARCHIVE, true),
+                (FORMAT_REQUEUED, true),
+            ]
+            .map(|(format, archives)| schema::policy_argument(&options.policy, format, archives)),
             policy: Arc::new(options.policy),
             partitions: options.partitions,
             encryption,

@@ -102,7 +102,9 @@ async fn recovered_events_are_delivered_in_lists_and_no_replay_of_dropped_ones_s
 async fn a_restored_event_waits_again(kind: StoreKind) {
     let it = Archived::start(kind).await;
     let endpoint = it.endpoint().await;
-    it.drop_event(&endpoint, "e").await;
+    it.append(&endpoint, "e").await;
+    it.attempt(&endpoint, FAILED, AfterFailure::RetryAfter(HOUR)).await;
+    it.after(HOUR).await.attempt(&endpoint, FAILED, AfterFailure::Drop).await;
     it.after(HOUR).await.post(&format!("{endpoint}/disable"), "").await;
     it.post(&format!("{endpoint}/enable"), r#"{"backlog": "all"}"#).await;
     assert_eq!(state(&it, &endpoint, "e").await, "waiting");

@@ -16,7 +16,7 @@ pub fn check(trace: &[Entry]) -> Vec<Violation> {
                 violate(format!("an attempt of {event} is logged with the consequence {logged:?}"));
             }
             TraceEvent::LogRow { endpoint, event, outcome: "delivered", .. } => {
-                drop(delivered.insert((endpoint, event)))
+                delivered.insert((endpoint, event));
             }
             TraceEvent::ArchiveGap { .. } => has_gap = true,
             TraceEvent::StateListed { state: Some("delivered"), .. } => {}

@@ -73,7 +73,9 @@ pub struct AttemptView {
     #[schema(format = DateTime)]
     pub next_attempt_at: Option<String>,
     /// What a failure meant for the event at that time: `retry`, `held` or `dropped`. It is `automatic_try` if the attempt
-    /// tested whether a disabled endpoint had recovered. Null for other rows, and if it was not recorded.
+    /// tested whether a disabled endpoint had recovered. Absent from other rows, and if it was not recorded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub consequence: Option<&'static str>,
     /// Whether the event was resent or recovered.
     pub resend: bool,
