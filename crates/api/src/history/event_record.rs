@@ -135,6 +135,7 @@ impl Service {
         stored.attempts.truncate(ATTEMPTS_MAX);
         let located =
             stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));
+        is_incomplete |= archived.is_incomplete;
         Ok(Some(EventRecord { event_type, state, located, attempts: stored.attempts, is_incomplete }))
     }
 
