@@ -8,7 +8,7 @@ use std::time::Duration;
 use recadero::deliver::send::EgressProxy;
 use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt};
 use recadero_core::settings::success::SuccessRule;
-use recadero_core::webhook::Sender as _;
+use recadero_core::webhook::Sender;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::timeout;
@@ -282,4 +282,52 @@ async fn the_connections_of_a_neighbour_lead_a_url_back_to_a_forbidding_address_
         statuses.extend(status(&post(&sender, &format!("http://a.example:{port}/own")).await));
     }
     assert_eq!(statuses, [403, 200, 403, 200, 200, 200, 200, 200]);
+}
+
+/// A host whose first address fails only the event `bad`, and whose four others always give this answer.
+async fn host_with_alternatives(answer: &'static str) -> (Vec<Receiver>, Setup, String) {
+    let home = Receiver::start(|log, mut stream| async move {
+        loop {
+            match log.request(&mut stream).await {
+                request if request.is_empty() => break,
+                request if request.contains(": bad") => write(&mut stream, &OK.replace("200", "500")).await,
+                _ => write(&mut stream, OK).await,
+            }
+        }
+    })
+    .await;
+    let port = home.address.port();
+    let addresses = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.5"];
+    let mut receivers = vec![home];
+    for address in &addresses[1..] {
+        receivers.push(Receiver::start_at(address, port, answering(answer)).await);
+    }
+    (receivers, setup(&addresses), format!("http://a.example:{port}"))
+}
+
+async fn attempt(sender: &impl Sender, url: &str, event: &str, number: u32) -> FinishedAttempt {
+    let mut request = request_for("w", url);
+    request.headers.insert("webhook-id", event.parse().unwrap());
+    request.headers.insert("x-webhook-attempt", number.into());
+    sender.send(request).await.unwrap()
+}
+
+#[tokio::test]
+async fn an_event_that_always_follows_the_failure_of_another_lane_reaches_the_address_that_delivers() {
+    let (_receivers, setup, url) = host_with_alternatives("HTTP/1.1 403 No\r\ncontent-length: 0\r\n\r\n").await;
+    let sender = setup.sender();
+    assert_eq!(status(&attempt(&sender, &url, "first", 1).await), Some(200));
+    for (number, expected) in [(1, 403), (2, 403), (3, 200)] {
+        assert_eq!(status(&attempt(&sender, &url, "bad", number).await), Some(500));
+        assert_eq!(status(&attempt(&sender, &url, "good", number).await), Some(expected));
+    }
+}
+
+#[tokio::test]
+async fn a_410_of_an_alternative_is_an_ordinary_failure() {
+    let (_receivers, setup, url) = host_with_alternatives("HTTP/1.1 410 Gone\r\ncontent-length: 0\r\n\r\n").await;
+    let sender = setup.sender();
+    assert_eq!(status(&attempt(&sender, &url, "bad", 1).await), Some(500));
+    assert_failed(&attempt(&sender, &url, "good", 1).await, FailureReason::Protocol, "answered 410");
+    assert_eq!(status(&attempt(&sender, &url, "good", 2).await), Some(200));
 }

@@ -45,6 +45,7 @@ pub struct Failures {
     home: Option<IpAddr>,
     /// The one that failed last comes last.
     addresses: Vec<FailedAddress>,
+    must_go_home: bool,
 }
 
 #[derive(Clone)]
@@ -53,6 +54,7 @@ struct FailedAddress {
     /// In monotonic time.
     failed_at: Duration,
     penalty: u32,
+    is_refusal: bool,
     /// Whether a request came here while the address was avoided, because other URLs keep connections to it.
     is_in_pool: bool,
 }
@@ -95,18 +97,14 @@ impl FailedAddresses {
         let home = known.map_or_else(|| urls.homes.peek(&target).copied(), |failures| failures.home);
         let is_home = home == Some(address);
         let is_first_request = home.is_none() && known.is_none();
-        let is_about_request = match status {
-            // An access token can expire, but an address that has never accepted us may be another server.
-            Some(401) => is_home,
-            Some(403 | 404 | 421) => false,
-            Some(400..=499) => is_home || is_first_request,
-            _ => false,
-        };
-        if is_about_request {
+        let may_concern_request = matches!(status, Some(400..=499)) && !matches!(status, Some(403 | 404 | 421));
+        if is_home && may_concern_request {
             return false;
         }
-        let is_refusal = !is_home && status.is_some_and(|status| status < 500);
-        let failures = urls.failures.get_or_insert_mut(target, || Failures { home, addresses: Vec::new() });
+        let may_be_home = is_home || is_first_request && may_concern_request;
+        let is_refusal = !may_be_home && status.is_some_and(|status| status < 500);
+        let failures =
+            urls.failures.get_or_insert_mut(target, || Failures { home, addresses: Vec::new(), must_go_home: false });
         failures.add(address, is_refusal, now);
         true
     }
@@ -122,11 +120,23 @@ impl FailedAddresses {
 }
 
 impl Failures {
+    /// Sends the third, fifth and further odd attempts of an event home. Otherwise an event could always follow the failure
+    /// of another lane's event, and spend all its attempts on alternatives.
+    pub fn for_attempt(self, number: u32) -> Self {
+        Self { must_go_home: number > 1 && number % 2 == 1, ..self }
+    }
+
+    /// Whether a request has gone to this address only because another one had an error.
+    pub fn is_alternative(&self, address: IpAddr) -> bool {
+        self.home != Some(address) && self.addresses.iter().any(|it| it.address != address && !it.is_refusal)
+    }
+
     /// Puts a host's addresses into the order in which they are dialled.
     pub fn sort(&self, addresses: &mut [IpAddr]) {
-        let returns_home = self.addresses.last().is_some_and(|last| Some(last.address) != self.home);
+        let home = self.home.or_else(|| self.likely_home());
+        let returns_home = self.must_go_home || self.addresses.last().is_some_and(|last| Some(last.address) != home);
         addresses.sort_by_key(|address| {
-            let is_home = Some(*address) == self.home;
+            let is_home = Some(*address) == home;
             let index = self.index_of(*address);
             let penalty = index.map_or(0, |index| self.addresses[index].penalty);
             (!(is_home && returns_home), penalty, !is_home, index)
@@ -138,9 +148,17 @@ impl Failures {
         self.addresses.iter().any(|failed| failed.penalty > 0 || failed.is_in_pool)
     }
 
+    /// Without a known delivery: if one address refuses us, another that has only had an error is the best guess.
+    fn likely_home(&self) -> Option<IpAddr> {
+        if !self.addresses.iter().any(|failed| failed.is_refusal) {
+            return None;
+        }
+        self.addresses.iter().find(|failed| !failed.is_refusal).map(|failed| failed.address)
+    }
+
     fn add(&mut self, address: IpAddr, is_refusal: bool, now: Duration) {
         let penalty = if is_refusal { REFUSAL_PENALTY } else { ERROR_PENALTY };
-        let mut failed = FailedAddress { address, failed_at: now, penalty, is_in_pool: false };
+        let mut failed = FailedAddress { address, failed_at: now, penalty, is_refusal, is_in_pool: false };
         let has_used_pool = !self.needs_new_connection();
         if let Some(index) = self.index_of(address) {
             let earlier = self.addresses.remove(index);
@@ -148,10 +166,6 @@ impl Failures {
             failed.is_in_pool = earlier.is_in_pool || has_used_pool;
         } else if self.addresses.len() == ADDRESSES_MAX {
             self.addresses.remove(0);
-        }
-        if is_refusal && self.home.is_none() {
-            // No delivery is known. An address that has only had an error is the best guess.
-            self.home = self.addresses.iter().find(|it| it.penalty == ERROR_PENALTY).map(|it| it.address);
         }
         self.addresses.push(failed);
     }
@@ -214,12 +228,15 @@ mod tests {
 
     #[test]
     fn the_refusal_of_an_event_moves_no_request() {
-        assert_eq!(addresses(4, &[422, 200, 422, 401, 200]), [1; 5]);
+        assert_eq!(addresses(4, &[200, 422, 422, 401, 200]), [1; 5]);
         assert_eq!(addresses(2, &[502, 200, 429, 422, 200]), [1, 2, 2, 2, 2]);
     }
 
     #[test]
     fn a_url_that_has_never_delivered_leaves_an_address_that_forbids_us() {
         assert_eq!(addresses(3, &[403, 401, 200, 200]), [1, 2, 3, 3]);
+        assert_eq!(addresses(2, &[405, 200, 200]), [1, 2, 2]);
+        assert_eq!(addresses(4, &[429, 403, 200]), [1, 2, 1]);
+        assert_eq!(addresses(2, &[403, 502, 502, 200]), [1, 2, 2, 2]);
     }
 }

@@ -44,6 +44,7 @@ use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::challenge::{WEBHOOK_CHALLENGE, WEBHOOK_CHALLENGE_RESPONSE};
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::guard::Guard;
+use recadero_core::webhook::header_names::X_WEBHOOK_ATTEMPT;
 use recadero_core::webhook::{IDLE_MAX, Request, Sender};
 use rustls::ClientConfig;
 use tokio::time::{Instant, Sleep, sleep, timeout};
@@ -371,7 +372,8 @@ impl HttpSender {
             if failures.needs_new_connection() {
                 connections = Connections::New;
             }
-            context.failures.get_or_init(|| failures);
+            let attempt = request.headers.get(X_WEBHOOK_ATTEMPT).and_then(|it| it.to_str().ok()?.parse().ok());
+            context.failures.get_or_init(|| failures.for_attempt(attempt.unwrap_or(1)));
         }
         let next_connection = ConnectionState::next_number();
         let start = RequestStart::new(self.clock.clone());
@@ -442,8 +444,7 @@ impl HttpSender {
             transport.control_time = self.clock.monotonic().saturating_sub(failed_at);
             limit.started_at += transport.control_time;
         }
-        self.record_address(target, success, &result, &start, context);
-        Ok(result)
+        Ok(self.record_address(target, success, result, &start, context))
     }
 
     /// Lets the next request prefer another address of the host, if this one may be why the request has failed.
@@ -451,15 +452,15 @@ impl HttpSender {
         &self,
         target: Target,
         success: SuccessRule,
-        result: &RequestResult,
+        result: RequestResult,
         start: &RequestStart,
         context: &AttemptContext,
-    ) {
-        let status = match result {
+    ) -> RequestResult {
+        let status = match &result {
             RequestResult::Answered(response) => Some(response.status().as_u16()),
             RequestResult::Status(status) => Some(*status),
             RequestResult::Failed(..) => None,
-            RequestResult::Unanswered(..) => return,
+            RequestResult::Unanswered(..) => return result,
         };
         let lifetime = start.connection().map(|(connection, _)| connection.lifetime());
         let address = match lifetime {
@@ -470,15 +471,23 @@ impl HttpSender {
             if status.is_some() && context.failures.get().is_some() {
                 self.failed_addresses.forget(&target);
             }
-            return;
+            return result;
         };
         if status.is_some_and(|status| success.accepts(status)) {
             self.failed_addresses.record_delivery(target, address);
-        } else if self.failed_addresses.record_failure(target, address, status, self.clock.monotonic())
+            return result;
+        }
+        if self.failed_addresses.record_failure(target, address, status, self.clock.monotonic())
             && let Some(lifetime) = lifetime
         {
             lifetime.retire();
         }
+        // The status 410 would disable the endpoint, and a retired server that is still in DNS may answer so.
+        if status == Some(410) && context.failures.get().is_some_and(|failures| failures.is_alternative(address)) {
+            let cause = "one address of the host has failed, and another one answered 410";
+            return RequestResult::Failed(FailureReason::Protocol, Remark::Other(cause.to_owned()));
+        }
+        result
     }
 
     /// Records what the head of a response says about its connection.
