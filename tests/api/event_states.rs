@@ -48,8 +48,9 @@ async fn a_held_event_and_its_automatic_tries_are_called_so_and_skipping_it_enab
         service.refuse_in(&endpoint, 0, next).await;
     }
     let attempts = service.get(&format!("{endpoint}/attempts")).await.body;
-    let consequences = Vec::from_iter(attempts["data"].as_array().unwrap().iter().map(|row| &row["consequence"]));
-    assert_eq!(consequences, ["automatic_try", "held", "retry", "retry", "retry"]);
+    let consequences =
+        Vec::from_iter(attempts["data"].as_array().unwrap().iter().map(|row| row["consequence"].as_str()));
+    assert_eq!(consequences, [Some("automatic_try"), Some("held"), None, None, None]);
     for page in pages(&service, &endpoint, "e").await {
         assert_shows(&page, &["· Held", "Automatic try"]);
         assert!(!page.contains("Dropped") && page.matches("Attempt 1 of 4").count() == 1, "{page}");

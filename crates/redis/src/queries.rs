@@ -179,7 +179,10 @@ impl QueryStore for RedisStore {
     async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
         let mut command = redis::cmd("HGET");
         command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"))).arg("loss");
-        let record = bytes(self.timed(StoreOperation::Endpoint, self.connections.send(&command)).await?)?;
+        let record = match self.timed(StoreOperation::Endpoint, self.connections.send(&command)).await? {
+            redis::Value::Nil => return Ok(None),
+            stored => bytes(stored)?,
+        };
         let LossRecord { events, since_ms, last_ms, epoch, is_told } =
             LossRecord::decode_stored(&record).ok_or_else(|| corrupt("a count of lost events"))?;
         Ok((events > 0).then_some(Loss { events, since_ms, last_ms, epoch, is_told: is_told == 1 }))

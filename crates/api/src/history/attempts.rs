@@ -72,8 +72,8 @@ pub struct AttemptView {
     /// When the next attempt is due. Null if there will be none, and if a smaller batch follows at once.
     #[schema(format = DateTime)]
     pub next_attempt_at: Option<String>,
-    /// What a failure meant for the event at that time: `retry`, `held` or `dropped`. It is `automatic_try` if the attempt
-    /// tested whether a disabled endpoint had recovered. Absent from other rows, and if it was not recorded.
+    /// What a failure meant for the event at that time, unless a usual retry followed: `held` or `dropped`. It is
+    /// `automatic_try` if the attempt tested whether a disabled endpoint had recovered. Absent from other rows.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub consequence: Option<&'static str>,
@@ -107,7 +107,7 @@ pub struct ExplanationView {
 impl AttemptView {
     /// Shows a row of the log. Its explanation depends on the success rule and the time limit of the policy.
     pub fn new(attempt: Attempt, policy: &Policy) -> Self {
-        let consequence = attempt.consequence().map(Consequence::as_str);
+        let consequence = attempt.consequence().filter(|it| *it != Consequence::Retry).map(Consequence::as_str);
         let (test, row) = (attempt.is_test(), attempt.row);
         let explanation = Explanation::of_row(Locale::En, &row, policy);
         Self {
