@@ -44,7 +44,13 @@ fn run(seeds: Range<u64>) -> BTreeSet<&'static str> {
 #[test]
 fn what_is_said_about_events_is_what_happened() {
     let tested = run(0..8);
-    for promise in [outage::RECOVERY_MAIL, checks::HELD_IS_NOT_DROPPED, checks::AUTOMATIC_TRY, owner::ONLY_DROPPED] {
+    for promise in [
+        outage::RECOVERY_MAIL,
+        checks::HELD_IS_NOT_DROPPED,
+        checks::AUTOMATIC_TRY,
+        owner::ONLY_DROPPED,
+        owner::CONFIRMED_COUNT,
+    ] {
         assert!(tested.contains(promise), "no seed has tested that {promise}");
     }
 }

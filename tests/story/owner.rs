@@ -12,6 +12,7 @@ use crate::checks::{self, Findings, FrontEnds, Truth, between, id_of, number_of,
 use crate::receivers::Behaviour;
 use crate::site::Site;
 
+pub const CONFIRMED_COUNT: &str = "a confirmation counts what is sent";
 pub const ONLY_DROPPED: &str = "a replay of dropped events sends none that has arrived";
 
 const WORKSPACE: &str = "/v1/workspaces/acme";
@@ -283,13 +284,13 @@ impl Owner {
         self.findings.expect("what a replay has resent arrives", replay["resent"] == sent.len(), evidence);
     }
 
-    /// Presses *Send again* for the dropped events, and confirms.
-    async fn send_again(&mut self) {
-        self.diary.push("send again".to_owned());
+    /// Presses *Send again* above a list, and confirms.
+    async fn send_again(&mut self, list: &str) {
+        self.diary.push(format!("send {list} again"));
         let before = self.truth();
         let path = before.page("/replay");
-        let list = self.site.found(&before.page("/dropped")).await.unwrap();
-        let Some(button) = between(&list, &format!("action=\"{path}\""), "</form>").next().map(hidden_fields) else {
+        let list = self.site.found(&before.page(list)).await.unwrap();
+        let Some(button) = between(&list, "<form class=\"send-again", "</form>").next().map(hidden_fields) else {
             return;
         };
         let page = self.site.request("POST", &path, button).await.into_body();
@@ -299,15 +300,15 @@ impl Owner {
         let question = words(form);
         let count = question.split(' ').find_map(|word| word.parse().ok());
         let sent = self.truth().requests.len() - before.requests.len();
-        self.findings
-            .expect("a confirmation counts what is sent", count == Some(sent), || format!("{sent}: {question}"));
+        self.findings.expect(CONFIRMED_COUNT, count == Some(sent), || format!("{sent}: {question}"));
         let dropped = self.endpoint().await["dropped"].take();
         self.findings
             .expect("sending all again empties the dropped list", dropped["events"] == 0, || dropped.to_string());
     }
 
     async fn get_everything_back(&mut self) {
-        self.send_again().await;
+        let list = self.one_of(&["/dropped", "/dropped", "/attempts"]);
+        self.send_again(list).await;
         if self.truth().has_archive {
             let missing = self.missing(&self.truth().published);
             self.findings.expect("the archive brings back every event", missing.is_empty(), || format!("{missing:?}"));

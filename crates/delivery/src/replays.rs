@@ -70,13 +70,18 @@ async fn advance_one(
     let events = store.resendable(workspace, endpoint, replay.after, EVENTS_PER_ROUND).await?;
     let last_seq = events.last().map_or(replay.until, |last| last.seq);
     let is_over = events.len() < EVENTS_PER_ROUND || last_seq >= replay.until;
-    let selected: Vec<_> =
+    let mut selected: Vec<_> =
         events.iter().filter(|event| event.seq <= replay.until && replay.filter.matches(event)).collect();
-    // An event that was resent earlier is kept once for each delivery, and is moved once.
+    // An event that was resent earlier is stored once for each copy, and is moved once. If a copy was dropped, that one is
+    // moved, so that it leaves the dropped list.
+    let dropped: BTreeSet<_> =
+        selected.iter().filter(|event| event.dropped.is_some()).map(|event| event.id.clone()).collect();
+    let mut seen = BTreeSet::new();
+    selected.retain(|event| seen.insert(event.id.clone()));
     let mut moved = BTreeSet::new();
     // Events of different sources need different calls, which keep their order.
-    for events in selected.chunk_by(|one, other| one.dropped.is_some() == other.dropped.is_some()) {
-        let from = if events[0].dropped.is_some() { ResendFrom::Dropped } else { ResendFrom::Kept };
+    for events in selected.chunk_by(|one, other| dropped.contains(&one.id) == dropped.contains(&other.id)) {
+        let from = if dropped.contains(&events[0].id) { ResendFrom::Dropped } else { ResendFrom::Kept };
         let ids: Vec<EventId> = events.iter().map(|event| event.id.clone()).collect();
         let resent = store.resend(workspace, endpoint, from, &ids).await?;
         waker.notify_ready(resent.ready);
