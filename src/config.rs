@@ -262,7 +262,7 @@ impl ServeOptions {
     pub fn warnings(&self) -> Vec<ConfigError> {
         let endpoint = self.only::<options::Process>().parse().map(|process| process.otel_exporter_otlp_endpoint);
         let of_traces = endpoint.and_then(otel::tracing).map(|tracing| tracing.warnings);
-        [self.doubts(), of_traces.unwrap_or_default()].concat()
+        [self.doubts(), of_traces.unwrap_or_default(), environment::ignored_proxies()].concat()
     }
 
     /// Validates the options of the store alone. The name of the connections contains `command`.

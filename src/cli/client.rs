@@ -67,8 +67,13 @@ pub fn api_url(text: &str) -> Result<Url, ConfigError> {
 }
 
 /// Prepares the HTTP client of a command. It trusts the same certificates as deliveries.
-pub fn http_client(timeout: Duration) -> anyhow::Result<reqwest::ClientBuilder> {
-    Ok(recadero_http::client(timeout, Trust::System(environment::extra_roots()?.as_deref()))?)
+pub fn http_client(url: &Url, timeout: Duration) -> anyhow::Result<reqwest::ClientBuilder> {
+    let extra_roots = match environment::extra_roots() {
+        // The variable may be meant for a container. Only a redirect could need it.
+        Err(_) if url.scheme() == "http" => None,
+        roots => roots?,
+    };
+    Ok(recadero_http::client(timeout, Trust::System(extra_roots.as_deref()))?)
 }
 
 /// A client of the HTTP API.
@@ -101,12 +106,12 @@ impl Refusal {
 impl Client {
     /// Creates a client for the API at `base`.
     pub fn new(base: Url, token: ApiToken) -> anyhow::Result<Self> {
-        Ok(Self { http: http_client(TIMEOUT)?.build()?, base, token })
+        Ok(Self { http: http_client(&base, TIMEOUT)?.build()?, base, token })
     }
 
     /// The same without any proxy that the environment names.
     pub fn direct(base: Url, token: ApiToken) -> anyhow::Result<Self> {
-        Ok(Self { http: http_client(TIMEOUT)?.no_proxy().build()?, base, token })
+        Ok(Self { http: http_client(&base, TIMEOUT)?.no_proxy().build()?, base, token })
     }
 
     /// Sends a request, and returns the body of the response. Every status other than 2xx is a [`Refusal`].

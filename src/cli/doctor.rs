@@ -34,10 +34,10 @@ pub struct Options {
     #[command(flatten)]
     serve: ServeOptions,
     /// URL to send a POST request with the body {} to, as a delivery would be sent; any response means that it arrived
-    #[arg(long, value_name = "URL", value_parser = flags::url)]
+    #[arg(long, value_name = "URL", value_parser = flags::Unrepeated(flags::url))]
     egress: Option<Url>,
     /// URL of RabbitMQ's management API, for its policies [default: port 15672 of RabbitMQ's host; none for amqps]
-    #[arg(long, value_name = "URL", value_parser = flags::url)]
+    #[arg(long, value_name = "URL", value_parser = flags::Unrepeated(flags::url))]
     management_url: Option<Url>,
     /// Check only the options and their files, and connect to no server
     #[arg(long, conflicts_with_all = ["egress", "management_url"])]

@@ -84,7 +84,8 @@ pub struct Options {
     /// URL of another receiver, which gets each verified request and whose answer is returned
     ///
     /// Requests that do not verify are answered with 401. Without --secret, all requests are passed on.
-    #[arg(long, value_name = "URL", conflicts_with = "status", value_parser = flags::receiver_url, help_heading = ANSWERS)]
+    #[arg(long, value_name = "URL", conflicts_with = "status")]
+    #[arg(value_parser = flags::Unrepeated(flags::receiver_url), help_heading = ANSWERS)]
     forward: Option<Url>,
     /// Accept any TLS certificate of --forward, such as a self-signed one; that of the API is still verified
     #[arg(long, requires = "forward", help_heading = ANSWERS)]

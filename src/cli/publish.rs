@@ -78,7 +78,7 @@ pub struct Options {
     /// URL of the API, to publish over HTTP instead of to RabbitMQ
     // It has no variable: one that is set for `recadero endpoints` must not change where events go.
     #[arg(long = "api-url", visible_alias = "api", value_name = "URL")]
-    #[arg(requires = "token", value_parser = flags::url, help_heading = HTTP)]
+    #[arg(requires = "token", value_parser = flags::Unrepeated(flags::url), help_heading = HTTP)]
     api: Option<Url>,
     /// Token for the API: an admin token, or one of the workspace that is not read-only
     #[arg(long = "api-token", visible_alias = "token", value_name = "TOKEN")]

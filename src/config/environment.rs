@@ -57,6 +57,16 @@ pub fn check_worker_threads() -> Result<(), ConfigError> {
     Err(ConfigError { option: NAME.to_owned(), problem })
 }
 
+/// Warns of proxies that HTTP clients would ignore in silence.
+pub fn ignored_proxies() -> Vec<ConfigError> {
+    let names =
+        PROXIES.into_iter().filter(|name| *name != "NO_PROXY").flat_map(|name| [name.to_owned(), name.to_lowercase()]);
+    let is_invalid =
+        |name: &String| env::var(name).is_ok_and(|url| !url.is_empty() && url.parse::<http::Uri>().is_err());
+    let problem = "invalid URL: expected one such as http://proxy:3128; it is ignored";
+    names.filter(is_invalid).map(|option| ConfigError { option, problem: problem.to_owned() }).collect()
+}
+
 /// The certificates of `RECADERO_CA_FILE`, for commands that have no flag for it.
 pub fn extra_roots() -> Result<Option<Vec<u8>>, ConfigError> {
     const NAME: &str = "RECADERO_CA_FILE";

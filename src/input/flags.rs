@@ -37,6 +37,22 @@ impl<P: TypedValueParser> TypedValueParser for Cleaned<P> {
     }
 }
 
+/// A parser of URLs whose error does not repeat the value, which can have a password.
+#[derive(Clone)]
+pub struct Unrepeated(pub fn(&str) -> Result<Url, &'static str>);
+
+impl TypedValueParser for Unrepeated {
+    type Value = Url;
+
+    fn parse_ref(&self, command: &Command, argument: Option<&Arg>, value: &OsStr) -> Result<Url, clap::Error> {
+        (self.0)(&value.to_string_lossy()).map_err(|problem| {
+            let flag = argument.and_then(Arg::get_long).unwrap_or_default();
+            clap::Error::raw(clap::error::ErrorKind::ValueValidation, format!("--{flag}: {problem}\n"))
+                .with_cmd(command)
+        })
+    }
+}
+
 /// Parses the URL of a server.
 pub fn url(text: &str) -> Result<Url, &'static str> {
     let url = Url::parse(&cleaned(text)).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
@@ -125,7 +141,9 @@ impl ApiToken {
     /// What to add to the error of a response with this status. A token may really have quotation marks.
     pub fn advice(&self, status: u16) -> &'static str {
         match unquoted(&self.0).filter(|_| status == 401) {
-            Some(_) => "; the token is in quotation marks, which `docker --env-file` keeps: remove them",
+            Some(_) => {
+                "; the token (RECADERO_API_TOKEN) is in quotation marks, which `docker --env-file` keeps: remove them"
+            }
             None => "",
         }
     }

@@ -33,7 +33,8 @@ impl<'a> Management<'a> {
             None if url.is_encrypted() => return Err("the password is not sent without TLS".to_owned()),
             None => format!("http://{}:{MANAGEMENT_PORT}", url.host()),
         };
-        let client = recadero_http::client(TIMEOUT, Trust::System(None)).map_err(|error| error.to_string())?;
+        let client = recadero_http::client(TIMEOUT, Trust::System(url.tls.extra_roots.as_deref()))
+            .map_err(|error| error.to_string())?;
         // A proxy from the environment would see the password, although nobody has asked for this request.
         let client = if management_url.is_some() { client } else { client.no_proxy() }.build();
         Ok(Self { client: client.map_err(|_| "cannot create an HTTP client")?, base, url })
@@ -48,7 +49,12 @@ impl<'a> Management<'a> {
             Ok(response) if response.status().as_u16() == 404 => return Ok(None),
             Ok(response) if response.status().is_success() => response,
             Ok(response) => return Err(format!("{base} responded with HTTP {}", response.status().as_u16())),
-            Err(_) => return Err(format!("cannot reach RabbitMQ's management API at {base}")),
+            Err(error) => {
+                // Only the debug form has the cause.
+                let advice = recadero_core::tls::advice(&format!("{error:?}"), "RECADERO_AMQP_CA_FILE");
+                let advice = advice.map(|advice| format!(": {advice}")).unwrap_or_default();
+                return Err(format!("cannot reach RabbitMQ's management API at {base}{advice}"));
+            }
         };
         let body = response.bytes().await.unwrap_or_default();
         serde_json::from_slice(&body).map(Some).map_err(|_| format!("{base} is not RabbitMQ's management API"))

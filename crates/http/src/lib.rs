@@ -13,7 +13,7 @@ use reqwest::ClientBuilder;
 use rustls::crypto::ring::default_provider;
 use rustls::{ClientConfig, RootCertStore};
 
-pub use self::names::{Resolver, is_local_name};
+pub use self::names::{Resolver, is_local_name, lookup};
 pub use self::roots::{InvalidRoots, roots};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -28,7 +28,7 @@ impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {
         let is_shuffled = *self == Self::Shuffled;
         Box::pin(async move {
-            let mut addresses = lookup(name.as_str()).await?;
+            let mut addresses = lookup(name.as_str(), 0).await?;
             if is_shuffled {
                 addresses.shuffle(&mut rand::rng());
             }
@@ -37,11 +37,12 @@ impl Resolve for Resolver {
     }
 }
 
-async fn lookup(host: &str) -> io::Result<Vec<SocketAddr>> {
+/// The addresses that a client connects to for a host name.
+pub async fn lookup(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     if is_local_name(host) && !is_in_hosts_file(host).await {
-        return Ok(vec![(Ipv4Addr::LOCALHOST, 0).into(), (Ipv6Addr::LOCALHOST, 0).into()]);
+        return Ok(vec![(Ipv4Addr::LOCALHOST, port).into(), (Ipv6Addr::LOCALHOST, port).into()]);
     }
-    Ok(tokio::net::lookup_host((host, 0)).await?.collect())
+    Ok(tokio::net::lookup_host((host, port)).await?.collect())
 }
 
 async fn is_in_hosts_file(host: &str) -> bool {

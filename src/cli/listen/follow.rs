@@ -14,7 +14,7 @@ use recadero_core::webhook::sign::Secret;
 use reqwest::StatusCode;
 
 use super::Listener;
-use super::forward::is_receiver_down;
+use super::forward::is_closed_early;
 use super::output::Received;
 use crate::cli::client::{Client, OTHER_RELEASE, Page, Record, Refusal, with_query, workspace_path};
 use crate::cli::output::{print, warn_of_gaps};
@@ -26,6 +26,9 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// After this time without an answer, the user is told what the command waits for.
 const SLOW_AFTER: Duration = Duration::from_secs(5);
+
+/// How often an event is repeated to a receiver that is listening, and closes the connection when it gets that event.
+const REPEATS_MAX: usize = 5;
 
 /// Follows the log until a signal stops it, or nobody reads the output.
 pub async fn run(client: Client, workspace: WorkspaceId, mut listener: Listener) -> anyhow::Result<()> {
@@ -183,6 +186,7 @@ async fn deliver(event: &Record, workspace: &WorkspaceId, listener: &Listener) -
     };
     let (body, custom_headers) = (Bytes::copy_from_slice(payload.as_bytes()), CustomHeaders::default());
     let mut has_waited = false;
+    let mut repeats = 0;
     loop {
         let input = HeaderInput {
             event: &id,
@@ -207,11 +211,15 @@ async fn deliver(event: &Record, workspace: &WorkspaceId, listener: &Listener) -
             }
             match warning_if_slow(&id, forwarder.post(headers.clone(), body.clone())).await {
                 Ok(status) => answer = Some(status),
-                Err(error) if is_receiver_down(&error) => {
+                Err(error) if error.is_connect() || (is_closed_early(&error) && repeats < REPEATS_MAX) => {
                     if !has_waited {
                         eprintln!("warning: {}; events wait for it, beginning with {id}", forwarder.explain(&error));
                     }
                     has_waited = true;
+                    // While a container restarts, its published port accepts connections and closes them at once.
+                    if !error.is_connect() && forwarder.is_listening(PAUSE).await {
+                        repeats += 1;
+                    }
                     tokio::time::sleep(PAUSE).await;
                     continue;
                 }

@@ -7,8 +7,10 @@ use axum::body::{Body, Bytes};
 use axum::http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HOST, TE, TRAILER, TRANSFER_ENCODING, UPGRADE};
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode};
 use axum::response::Response;
+use futures_util::StreamExt;
 use recadero_http::Trust;
 use reqwest::redirect::Policy;
+use tokio::net::TcpStream;
 use url::Url;
 
 use crate::cli::client::http_client;
@@ -30,7 +32,8 @@ pub struct Forwarder {
 impl Forwarder {
     /// Creates a client that returns answers unchanged.
     pub fn new(url: Url, skip_verify: bool) -> anyhow::Result<Self> {
-        let builder = if skip_verify { recadero_http::client(TIMEOUT, Trust::Anyone)? } else { http_client(TIMEOUT)? };
+        let builder =
+            if skip_verify { recadero_http::client(TIMEOUT, Trust::Anyone)? } else { http_client(&url, TIMEOUT)? };
         let http = builder.no_proxy().redirect(Policy::none()).build()?;
         Ok(Self { http, url })
     }
@@ -54,9 +57,26 @@ impl Forwarder {
     pub async fn send(&self, method: Method, headers: &HeaderMap, body: Bytes) -> Result<Response, String> {
         let request = self.http.request(method, self.url.clone()).headers(end_to_end(headers.clone())).body(body);
         let answer = request.send().await.map_err(|error| self.explain(&error))?;
+        let has_length = answer.content_length().is_some();
         let (mut head, body) = axum::http::Response::from(answer).into_parts();
         head.headers = end_to_end(head.headers);
-        Ok(Response::from_parts(head, Body::new(body)))
+        let mut body = Body::new(body);
+        if !has_length {
+            // Some servers end such a body by closing without TLS's notice. That error must not cost the sender the status.
+            body = Body::from_stream(body.into_data_stream().take_while(|chunk| std::future::ready(chunk.is_ok())));
+        }
+        Ok(Response::from_parts(head, body))
+    }
+
+    /// Whether the receiver keeps a connection open for this long while it waits for a request.
+    pub async fn is_listening(&self, time: Duration) -> bool {
+        let connecting = async {
+            let host = self.url.host_str()?.trim_matches(['[', ']']);
+            let addresses = recadero_http::lookup(host, self.url.port_or_known_default()?).await.ok()?;
+            TcpStream::connect(&addresses[..]).await.ok()
+        };
+        let Ok(Some(connection)) = tokio::time::timeout(time, connecting).await else { return false };
+        tokio::time::timeout(time, connection.peek(&mut [0])).await.is_err()
     }
 
     /// Says why a request got no answer.
@@ -66,12 +86,11 @@ impl Forwarder {
     }
 }
 
-/// Whether the connection failed or ended before an answer. While a container restarts, its published port accepts
-/// connections and closes them. A receiver that hangs, or whose answer is not HTTP, is running.
-pub fn is_receiver_down(error: &reqwest::Error) -> bool {
+/// Whether the connection has ended before any answer, even one that is not HTTP.
+pub fn is_closed_early(error: &reqwest::Error) -> bool {
     let mut causes = std::iter::successors(error.source(), |&cause| cause.source());
     let has_answered = causes.any(|cause| cause.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_parse));
-    error.is_connect() || (error.is_request() && !error.is_timeout() && !has_answered)
+    error.is_request() && !error.is_timeout() && !has_answered
 }
 
 fn end_to_end(mut headers: HeaderMap) -> HeaderMap {

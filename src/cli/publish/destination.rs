@@ -46,7 +46,7 @@ impl Destination {
 
     /// Publishes over HTTP.
     pub fn api(url: &Url, token: ApiToken) -> anyhow::Result<Self> {
-        let http = http_client(TIMEOUT)?.build()?;
+        let http = http_client(url, TIMEOUT)?.build()?;
         Ok(Self::Api { http, url: url.clone(), token })
     }
 

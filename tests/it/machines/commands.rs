@@ -90,10 +90,11 @@ async fn a_refused_argument_comes_with_what_to_type() {
     for (arguments, advice) in [
         (["dev", "--preset", "general"], "`recadero dev --empty --preset general`"),
         (["listen", "--forward", "app.example/x"], "begin it with http://"),
+        (["publish", "--api-url", "user:sw0rdfish@127.0.0.1:1"], "begin it with http://"),
         (["listen", "--type", "order*"], "order.*"),
     ] {
         let (status, printed) = run(&arguments, &[]).await;
-        assert!(status == 2 && printed.contains(advice), "{printed}");
+        assert!(status == 2 && printed.contains(advice) && !printed.contains("sw0rdfish"), "{printed}");
     }
 }
 

@@ -98,7 +98,8 @@ async fn events_wait_while_a_port_accepts_and_closes_but_not_after_an_invalid_an
     for id in expected {
         publish(&dev, "acme", id).await;
     }
-    for _ in 0..3 {
+    // These are more tries than a running receiver would get.
+    for _ in 0..14 {
         drop(published_port.accept().await.unwrap());
     }
     drop(published_port);
@@ -109,6 +110,37 @@ async fn events_wait_while_a_port_accepts_and_closes_but_not_after_an_invalid_an
     receiver.respond_with(|_| Response::raw("not HTTP\r\n\r\n"));
     publish(&dev, "acme", "e6").await;
     until_printed(&listener, "e6  order.paid: ").await;
+}
+
+#[tokio::test]
+async fn an_event_that_a_running_receiver_never_answers_does_not_block_the_next() {
+    let dev = start_empty(&PRESET, &[]).await;
+    let receiver =
+        Receiver::start(|it| if it.header("webhook-id") == Some("bad") { Response::close() } else { Response::ok() })
+            .await;
+    let listener = follow(&dev.http(), &["--forward", &receiver.url()], &[]).await;
+    publish(&dev, "acme", "bad").await;
+    publish(&dev, "acme", "good").await;
+    until_printed(&listener, "good  order.paid  answered 200").await;
+    assert!(receiver.count() == 7 && listener.log().contains("bad  order.paid: "), "{:?}", ids(&receiver));
+}
+
+#[tokio::test]
+async fn the_sender_gets_the_status_of_an_answer_whose_body_breaks_off() {
+    let receiver =
+        Receiver::start(|_| Response::raw("HTTP/1.1 202 Accepted\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n?"))
+            .await;
+    let port = Port::take();
+    let address = format!("127.0.0.1:{}", port.number());
+    // Plain HTTP needs no certificates.
+    let listener = Process::start(
+        &["listen", "--addr", &address, "--forward", &receiver.url()],
+        &[("RECADERO_CA_FILE", "/nonexistent")],
+    );
+    until_printed(&listener, "listening").await;
+    let response = HTTP.post(format!("http://{address}")).send().await.unwrap();
+    assert_eq!(response.status(), 202);
+    assert_eq!(response.text().await.unwrap(), "ok");
 }
 
 #[tokio::test]

@@ -151,6 +151,8 @@ async fn a_value_that_a_library_cannot_use_is_refused_by_name() {
         ("AWS_ENDPOINT_URL_S3", &format!("{http}/a b")),
         ("AWS_CA_BUNDLE", "/dev/null"),
         ("AWS_TIMEOUT", "soon"),
+        ("AWS_TIMEOUT", "0s"),
+        ("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", &format!("{PROJECT}/LICENSE")),
         ("AWS_HTTP2_MAX_FRAME_SIZE", "1"),
         ("AWS_VIRTUAL_HOSTED_STYLE_REQUEST", "perhaps"),
         ("RECADERO_ARCHIVE_URL", "s3://`bucket`"),
@@ -161,6 +163,9 @@ async fn a_value_that_a_library_cannot_use_is_refused_by_name() {
         let variables = [&valid[..], &NO_ROOTS, &[(name, value)]].concat();
         assert_eq!(refused(&variables).await.as_deref(), Some(name), "{value:?}");
     }
+    let odd = [("AWS_REGION", "default:eu"), ("HTTP_PROXY", "http://[bad")];
+    let (status, findings) = run(&["doctor", "--offline"], &[&valid[..], &odd].concat()).await;
+    assert!(status == 0 && findings.contains("HTTP_PROXY: invalid URL"), "{findings}");
 }
 
 #[tokio::test]

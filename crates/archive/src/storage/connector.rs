@@ -57,6 +57,9 @@ impl Connector {
         for (key, set) in DURATIONS {
             let Some(text) = get(key) else { continue };
             let duration = humantime::parse_duration(&text).map_err(|_| "expected a duration such as 30s")?;
+            if duration.is_zero() && key != Key::PoolIdleTimeout {
+                return Err("must be more than 0s".into());
+            }
             builder = set(builder, duration.min(DURATION_MAX));
         }
         if let Some(url) = get(Key::ProxyUrl) {

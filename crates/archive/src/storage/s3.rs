@@ -35,12 +35,25 @@ pub fn open(bucket: &str) -> Result<AmazonS3> {
         (false, true) => return Err(invalid("AWS_ACCESS_KEY_ID", "is missing; AWS_SECRET_ACCESS_KEY requires it")),
         _ => {}
     }
+    // The regions of Ceph can have a colon. In the name of one of Amazon's hosts, it would make an invalid URL.
+    let has_colon = |it: &&Variable| matches!(it.key, Key::Region | Key::DefaultRegion) && it.value.contains(':');
+    if let Some(region) = variables.iter().find(has_colon)
+        && !has(Key::Endpoint)
+        && !has(Key::S3Endpoint)
+    {
+        return Err(invalid(&region.name, "is no region of Amazon's; set AWS_ENDPOINT_URL for another server"));
+    }
     let connector = Connector { extra_roots: extra_roots()? };
-    build(bucket, &variables, &connector).map_err(|problem| {
-        // The library does not say which value it has refused. It is the one that causes the same error alone.
-        let is_cause = |one: &&[Variable]| build(bucket, one, &connector).is_err_and(|own| own == problem);
-        let name = variables.chunks(1).find(is_cause).map_or("AWS_*", |one| one[0].name.as_str());
-        invalid(name, &problem)
+    build(bucket, variables.iter(), &connector).map_err(|problem| {
+        // The library does not say which value it has refused. Without that value, the error is another one, or gone.
+        let is_cause = |suspect: &&Variable| {
+            let others = variables.iter().filter(|other| other.name != suspect.name);
+            let is_checked = matches!(suspect.key, Key::AccessKeyId | Key::SecretAccessKey);
+            !is_checked && build(bucket, others, &connector).err().as_ref() != Some(&problem)
+        };
+        let names: Vec<_> = variables.iter().filter(is_cause).map(|variable| variable.name.as_str()).collect();
+        let name = if names.is_empty() { "AWS_*".to_owned() } else { names.join(" or ") };
+        invalid(&name, &problem)
     })
 }
 
@@ -49,7 +62,11 @@ pub fn is_name(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
 }
 
-fn build(bucket: &str, variables: &[Variable], connector: &Connector) -> std::result::Result<AmazonS3, String> {
+fn build<'a>(
+    bucket: &str,
+    variables: impl Iterator<Item = &'a Variable>,
+    connector: &Connector,
+) -> std::result::Result<AmazonS3, String> {
     let mut builder = AmazonS3Builder::new();
     for variable in variables {
         builder = builder.with_config(variable.key, &variable.value);
@@ -88,7 +105,7 @@ fn check(key: Key, value: &str) -> std::result::Result<(), &'static str> {
     match key {
         Key::Client(ClientConfigKey::ProxyCaCertificate) => Ok(()),
         _ if value.contains(char::is_control) => Err("has a line break or another control character; copy it again"),
-        Key::Region | Key::DefaultRegion if !is_name(value) => {
+        Key::Region | Key::DefaultRegion if !is_name(&value.replace(':', "")) => {
             Err("invalid value: expected a region such as eu-west-1")
         }
         Key::Endpoint
@@ -102,6 +119,11 @@ fn check(key: Key, value: &str) -> std::result::Result<(), &'static str> {
         }
         Key::ContainerCredentialsRelativeUri if !value.starts_with('/') || value.parse::<http::Uri>().is_err() => {
             Err("invalid value: expected a path that begins with /")
+        }
+        Key::ContainerAuthorizationTokenFile
+            if std::fs::read_to_string(value).is_ok_and(|token| token.contains(char::is_control)) =>
+        {
+            Err("the token in this file has a line break; write it without one")
         }
         _ => Ok(()),
     }
