@@ -70,6 +70,13 @@ struct Selection {
     missed: bool,
 }
 
+impl Selection {
+    /// Whether it asks for the delivered events of a period, of which a replay without `--archive` has only the latest.
+    fn may_lack_deliveries(&self) -> bool {
+        self.since.is_some() && !self.archive && self.reason.is_none() && self.state.as_deref() != Some("dropped")
+    }
+}
+
 pub async fn run(options: Options) -> anyhow::Result<()> {
     flags::check_period(options.selection.since, options.selection.until)?;
     let client = options.target.api.client()?;
@@ -93,6 +100,8 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     output::print(&if options.target.json { output::json_lines([&replay]) } else { describe(&replay) + "\n" })?;
     if let Some(advice) = advice {
         eprintln!("note: {advice}");
+    } else if options.selection.may_lack_deliveries() && !options.target.json {
+        eprintln!("note: of the delivered events, this has only the latest; older ones need an archive and --archive");
     }
     if options.wait && replay.text("state") == "cancelled" {
         bail!("the replay was cancelled");
@@ -117,9 +126,17 @@ fn advice(replay: &Record) -> Option<String> {
     replay.raw("archive_since")?;
     let fact = match replay.raw("archive_matched") {
         Some(matched) => format!("the archive has more of these events ({matched})"),
-        None => "this has only the latest events, and the archive reaches further back".to_owned(),
+        None => "this has only the latest events, and the archive may have more".to_owned(),
     };
-    Some(format!("{fact}; to send all, use --archive --since {}", replay.text("archive_since")))
+    let since = replay.text("archive_since");
+    Some(match replay.raw("older_matched") {
+        Some(older) => {
+            format!(
+                "{fact}, but lacks the oldest ({older}); replay with --until {since}, then with --archive --since {since}"
+            )
+        }
+        None => format!("{fact}; to send all, use --archive --since {since}"),
+    })
 }
 
 fn request(selection: &Selection, dry_run: bool) -> Value {

@@ -56,8 +56,10 @@ async fn contains_matches_values_at_word_boundaries_ignoring_case(kind: StoreKin
     assert_eq!((page["data"][0].get("payload"), &page["searched_since"]), (None, &page["kept_since"]));
     let page = it.get(&format!("{EVENTS}?contains=1234&order=asc&payloads=true")).await.body;
     assert_eq!(page["data"][0]["payload"], json!({"order": {"id": 1234}}));
-    let refused = it.get(&format!("{EVENTS}?contains={}", "x".repeat(257))).await.problem();
-    assert_eq!(refused, "422 invalid_query contains: must have 1 to 256 characters");
+    for term in ["", "%20", &"x".repeat(257)] {
+        let refused = it.get(&format!("{EVENTS}?contains={term}")).await.problem();
+        assert_eq!(refused, "422 invalid_query contains: must have 1 to 256 characters");
+    }
 }
 
 async fn contains_never_matches_an_erased_payload(kind: StoreKind) {
@@ -135,6 +137,8 @@ async fn the_search_field_tries_ids_first_and_then_bodies(kind: StoreKind) {
     }
     let page = browser.get(&format!("{PAGE}?query=9&since=2026-01-03")).await.text;
     assert!(page.contains("back to <time datetime=\"2026-01-03T00:00:00"), "{page}");
+    let page = browser.get(&format!("{PAGE}?query=9&since=2026-01-03&until=2026-01-02")).await.text;
+    assert!(page.contains("must end after it begins") && !page.contains("We searched"), "{page}");
 
     it.deliver_new(&endpoint, names("e", 0..30)).await;
     let first = browser.get(&format!("{PAGE}?query=body+of")).await.text;

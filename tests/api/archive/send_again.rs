@@ -1,9 +1,10 @@
 //! *Send again* in the console, and the advice that a replay without `archive` gives (contract, section 5, *Replays*).
 
+use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::WorkspaceId;
 use serde_json::json;
 
-use super::fixture::{Archived, DAY, HOUR, names};
+use super::fixture::{Archived, DAY, HOUR, SECOND, names};
 use crate::console::{Browser, link, location};
 use crate::service::{HttpResponse, StoreKind, lane};
 
@@ -12,6 +13,7 @@ promises! {
     send_again_says_if_it_has_only_the_recent_events,
     send_again_finds_dropped_events_that_the_archive_has_no_payload_of,
     send_again_names_the_events_from_before_the_archive,
+    send_again_takes_the_events_that_were_dropped_in_a_period_and_arrived_before_it,
     a_replay_without_archive_says_when_the_archive_reaches_further_back,
 }
 
@@ -64,6 +66,9 @@ async fn send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept(k
 
     let question = ask(&mut browser, &endpoint, "attempts?contact_id=of-e-0").await;
     assert!(question.text.contains("Resend 1 event?") && question.text.contains("Contact ID: of-e-0"), "{question:?}");
+    it.pass(HOUR / 60);
+    it.append_for(&endpoint, 0, "after-the-count", Some("of-e-0"), "{}").await;
+    it.deliver(&endpoint).await;
     for _ in 0..2 {
         location(&submit(&mut browser, &question, "question").await);
     }
@@ -107,6 +112,27 @@ async fn send_again_names_the_events_from_before_the_archive(kind: StoreKind) {
         "{question}"
     );
     assert!(ask(&mut browser, &endpoint, "attempts?until=2026-01-02").await.text.contains("Resend 1 event?"));
+    let counted = it.post(&format!("{endpoint}/replay"), r#"{"dry_run": true}"#).await.body;
+    assert_eq!([&counted["archive_matched"], &counted["older_matched"]], [70, 1], "{counted}");
+}
+
+async fn send_again_takes_the_events_that_were_dropped_in_a_period_and_arrived_before_it(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    for event in names("e", 0..4) {
+        it.append(&endpoint, &event).await;
+        it.pass(SECOND / 100);
+    }
+    for _ in 0..4 {
+        it.pass(HOUR);
+        it.attempt(&endpoint, super::FAILED, AfterFailure::Drop).await;
+    }
+    let mut browser = Browser::of(&it, "acme", false).await;
+    let question = ask(&mut browser, &endpoint, "attempts?outcome=failed&since=2026-01-01T01:30").await.text;
+    assert!(question.contains("Resend 3 events?"), "{question}");
+    let question = ask(&mut browser, &endpoint, "dropped?since=2026-01-01T01:30&until=2026-01-01T02:30").await;
+    location(&submit(&mut browser, &question, "question").await);
+    assert_eq!(it.get(&format!("{endpoint}/replay")).await.body["matched"], 1);
 }
 
 async fn a_replay_without_archive_says_when_the_archive_reaches_further_back(kind: StoreKind) {

@@ -211,7 +211,7 @@ impl From<Delivery> for DeliveryView {
         ("event_type" = Option<String>, Query, nullable = false, pattern = "^[^*,]*$",
             description = "Only return events of this type."),
         ("contact_id" = Option<String>, Query, nullable = false, description = "Only return events of this contact."),
-        ("contains" = Option<String>, Query, nullable = false, max_length = 256,
+        ("contains" = Option<String>, Query, nullable = false, min_length = 1, max_length = 256,
             description = "Only return events with this text in a value of their payload, as whole words and ignoring case. \
                 `1234` finds `1234` and `\"order-1234\"`, but not `51234`. This needs the scope `payloads:read`."),
         ("order" = Option<String>, Query, nullable = false, pattern = "^(asc|desc)?$",
@@ -346,7 +346,10 @@ fn read_query(service: &Service, workspace: &WorkspaceId, params: &Params) -> Re
     Ok(EventQuery {
         event_type: params.event_type(&service.event_types).map(str::to_owned),
         contact: params.get("contact_id").map(ContactHash::of),
-        contains: params.get("contains").map(|text| SearchTerm::new(text).ok_or_else(invalid_term)).transpose()?,
+        contains: params
+            .get_even_if_empty("contains")
+            .map(|text| SearchTerm::new(text).ok_or_else(invalid_term))
+            .transpose()?,
         since_ms,
         until_ms,
         cursor: params.cursor(|text| LogCursor::parse(text.strip_suffix(&format!("@{workspace}")).unwrap_or(text)))?,

@@ -115,6 +115,10 @@ pub struct ReplayView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     archive_matched: Option<u64>,
+    /// With `archive_since`, the number of matching events from before it. A replay from the archive lacks them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    older_matched: Option<u64>,
     /// With `archive_since`, the same advice in a sentence.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -123,10 +127,21 @@ pub struct ReplayView {
 
 impl ReplayView {
     fn with_advice(self, further_back: Option<FurtherBack>) -> Self {
-        let Some(FurtherBack { since_ms, events }) = further_back else { return self };
-        let note = "this replay has only the latest events, and the archive reaches further back; to use it, set `archive` \
-                    to true and `filter.since` to `archive_since`";
-        Self { archive_since: Some(rfc3339(since_ms)), archive_matched: events, note: Some(note), ..self }
+        let Some(FurtherBack { since_ms, events, older }) = further_back else { return self };
+        let note = if older > 0 {
+            "the archive has further events, but lacks the oldest; replay until `archive_since` without `archive`, and from \
+             then on with it"
+        } else {
+            "this replay has only the latest events, and the archive can reach further back; to use it, set `archive` to \
+             true and `filter.since` to `archive_since`"
+        };
+        Self {
+            archive_since: Some(rfc3339(since_ms)),
+            archive_matched: events,
+            older_matched: (older > 0).then_some(older),
+            note: Some(note),
+            ..self
+        }
     }
 }
 

@@ -84,6 +84,11 @@ impl Params {
         self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
+    /// The value of a parameter for which an empty value is a mistake.
+    pub(crate) fn get_even_if_empty(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
     /// The value that a parameter names, out of all that it can have.
     pub fn one_of<T: Copy>(
         &self,

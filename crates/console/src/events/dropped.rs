@@ -101,8 +101,7 @@ async fn list(
         format!("{}/dropped{}{query}", tab.path, if query.is_empty() { "" } else { "?" })
     };
     let dropped = service.dropped(&at.workspace, &at.endpoint, &filters.to_api(), 0, usize::MAX).await?;
-    let send_again =
-        SendAgain::new(&page, &endpoint, &tab.path, filters.to_selection(&dropped), texts.replay.these_dropped);
+    let send_again = SendAgain::new(&page, &endpoint, &tab.path, filters.to_selection(), texts.replay.these_dropped);
     let count = (texts.log.events)(dropped.len());
     let dropped = seek.select(dropped.into_iter(), PAGE_ROWS + 1, |event, seq| event.seq.cmp(seq));
     let Some(list) = ListPage::new(&seek, dropped, PAGE_ROWS, |row| row.seq.to_string()) else {

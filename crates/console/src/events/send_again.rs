@@ -79,12 +79,21 @@ async fn replay(
     form: FormData,
 ) -> Result<Response, Problem> {
     let endpoint = service.entitled_endpoint(&at.workspace, &at.endpoint).await?;
-    let selection = Selection::of(&form)?;
+    let mut selection = Selection::of(&form)?;
+    if !form.get("list").is_empty() {
+        selection.move_to_arrivals(&service, &at).await?;
+    }
     let mut filter = selection.to_filter(&service)?;
+    // Events that arrive after the count are not sent twice.
+    let counted_until_ms = match form.get("counted_until").parse::<u64>() {
+        Ok(until_ms) => until_ms,
+        Err(_) => service.end_of_history_ms(&at).await?,
+    };
+    filter.until_ms = Some(filter.period().end.min(counted_until_ms));
     if form.get("confirmed").is_empty() {
         let plan = service.plan_replay(&at, filter).await?;
         let page = page.in_workspace(&service, &at.workspace).await?;
-        return Ok(ask(page, &at, &endpoint, &selection, &plan));
+        return Ok(ask(page, &at, &endpoint, &selection, &plan, form.get("list")));
     }
     // Whoever has confirmed the recent events gets only those, and whoever has confirmed all gets all or an error.
     if form.get("only_recent").is_empty() {
@@ -106,16 +115,29 @@ async fn replay(
     Ok(flash.redirect(&page, &list_of(page.texts, &at, &replay.filter).0))
 }
 
-/// Asks for confirmation, or says that there is nothing to send.
-fn ask(page: Page, at: &EndpointPath, endpoint: &Endpoint, selection: &Selection, plan: &ReplayPlan) -> Response {
+/// Asks for confirmation, or says that there is nothing to send. `origin` is the list with its filters.
+fn ask(
+    page: Page,
+    at: &EndpointPath,
+    endpoint: &Endpoint,
+    selection: &Selection,
+    plan: &ReplayPlan,
+    origin: &str,
+) -> Response {
     let texts = page.texts;
     let (list, list_name) = list_of(texts, at, &plan.filter);
-    let list = format!("{list}{}", selection.to_list_query());
+    let list = origin
+        .strip_prefix(page.base())
+        .filter(|path| path.starts_with(&endpoint_path(at)))
+        .map_or(list, str::to_owned);
     let mut breadcrumbs = page.breadcrumbs(vec![
         Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(at)) },
         Breadcrumb { name: list_name.to_owned(), path: Some(list.clone()) },
     ]);
     let mut sentences = vec![selection.describe(texts), texts.replay.left_out.to_owned()];
+    if selection.since_ms.is_some() || selection.until_ms.is_some() {
+        sentences.push(texts.replay.by_arrival.to_owned());
+    }
     let warning = warning(texts, plan);
     if plan.events == 0 && !plan.is_estimate {
         sentences.extend(warning);
@@ -125,6 +147,7 @@ fn ask(page: Page, at: &EndpointPath, endpoint: &Endpoint, selection: &Selection
     sentences.push(texts.replay.order.to_owned());
     sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
     let mut fields = selection.fields();
+    fields.push(("counted_until", plan.filter.period().end.to_string()));
     fields.extend([("key", Uuid::new_v4().to_string()), ("confirmed", "1".to_owned())]);
     if let Some(LeftOut::Unreadable(_) | LeftOut::Uncounted) = plan.left_out {
         fields.push(("only_recent", "1".to_owned()));

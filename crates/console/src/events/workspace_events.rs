@@ -26,7 +26,8 @@ struct WorkspaceEvents {
     query: SearchQuery,
     /// Event types to filter by, with their names.
     event_types: Vec<(String, String)>,
-    found: FoundEvents,
+    /// `None` if the period is empty.
+    found: Option<FoundEvents>,
 }
 
 pub fn routes() -> Router<Arc<Service>> {
@@ -41,8 +42,11 @@ async fn list(
 ) -> Result<Response, Problem> {
     let page = page.in_workspace(&service, &workspace).await?;
     let query = SearchQuery::of(&service, &params)?;
-    let found = FoundEvents::find(&service, &page, &workspace, &query, &params).await?;
-    if let Some(path) = found.only_path(&query.text)
+    let mut found = None;
+    if query.since_ms.unwrap_or(0) < query.until_ms.unwrap_or(u64::MAX) {
+        found = Some(FoundEvents::find(&service, &page, &workspace, &query, &params).await?);
+    }
+    if let Some(path) = found.as_ref().and_then(|found| found.only_path(&query.text))
         && query.cursor.is_none()
     {
         return Ok(page.context.redirect_back(path));

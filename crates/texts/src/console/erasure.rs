@@ -40,11 +40,11 @@ texts! {
         }
         why_no_match {
             en: "Check the ID. The data may also have expired or been erased before. If the events were published under \
-                 another ID, such as that of an order, the ID in their body does not count: search for it under Events, \
-                 and erase the ID that they were published under.",
+                 another ID, such as that of an order, the ID in their body does not count. Search under Events to see \
+                 whether any are left. Only the system that published them knows their ID, so ask support for it.",
             es: "Comprueba el ID. También es posible que los datos hayan caducado o ya se hayan eliminado. Si los eventos \
-                 se publicaron con otro ID, como el de un pedido, el ID de su cuerpo no cuenta: búscalo en Eventos y \
-                 elimina los datos del ID con el que se publicaron.",
+                 se publicaron con otro ID, como el de un pedido, el ID de su cuerpo no cuenta. Busca en Eventos para \
+                 ver si queda alguno. Solo el sistema que los publicó conoce ese ID, así que pídelo al equipo de soporte.",
         }
         incomplete {
             en: "There is too much data for one step. This receipt covers only the part that was erased now.",

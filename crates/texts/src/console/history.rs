@@ -390,6 +390,12 @@ texts! {
             en: "Events that are still waiting, or whose body is not kept, are left out.",
             es: "No se incluyen los eventos que siguen en espera ni aquellos cuyo cuerpo no se conserva.",
         }
+        by_arrival {
+            en: "This period is when we received the events, so the number can differ from the list. To include events that \
+                 had been waiting since earlier, choose an earlier start.",
+            es: "Este periodo se refiere a cuándo recibimos los eventos, así que la cifra puede no coincidir con la lista. \
+                 Para incluir los que ya estaban en espera, elige un inicio anterior.",
+        }
         only_recent {
             en: "Older events cannot be read at the moment, so these are only the most recent ones. To send all, try again \
                  in a few minutes.",

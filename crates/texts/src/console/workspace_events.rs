@@ -23,11 +23,12 @@ texts! {
         more_webhooks { en: "Further webhooks got it too.", es: "También se envió a más webhooks." }
         older { en: "Older events", es: "Eventos anteriores" }
 
+        empty_period { en: "The period must end after it begins.", es: "El final del periodo debe ser posterior a su inicio." }
         search_bodies { en: "Search the bodies for this text", es: "Buscar este texto en el cuerpo de los eventos" }
         /// Followed by a time.
         bodies_searched {
             en: "We searched the stored bodies for whole words, back to",
-            es: "Hemos buscado palabras completas en los cuerpos conservados desde el",
+            es: "Hemos buscado palabras completas en los cuerpos conservados desde:",
         }
         bodies_no_log {
             en: "Bodies were not searched, because this service keeps no archive of events.",
@@ -58,7 +59,7 @@ texts! {
         /// Followed by a time.
         has_routed {
             en: "The log has the events that a webhook wanted since",
-            es: "El registro contiene los eventos que pedía algún webhook desde el",
+            es: "El registro contiene los eventos que pedía algún webhook desde:",
         }
         unwanted_kept {
             en: "It also has those that no webhook wanted, from the day on which we began to keep them, if your plan had \

@@ -43,6 +43,8 @@ pub(super) struct FurtherBack {
     pub since_ms: u64,
     /// The number of matching events, if it is known to exceed that of the store.
     pub events: Option<u64>,
+    /// The number of matching events that only the store has, because they are older than the archive.
+    pub older: u64,
 }
 
 impl Service {
@@ -55,9 +57,7 @@ impl Service {
             Err(problem) if stored.events == 0 => return Err(problem),
             Err(problem) => return Ok(ReplayPlan { left_out: Some(LeftOut::Unreadable(problem)), ..stored }),
         };
-        let before_archive =
-            ReplayFilter { until_ms: Some(since_ms.min(filter.period().end)), ..stored.filter.clone() };
-        let older = self.plan_from(at, before_archive).await?.events;
+        let older = self.count_older(at, &filter, since_ms).await?;
         let recent = stored.events.saturating_sub(older);
         let needs_archive = if archived.events > recent {
             true
@@ -94,17 +94,30 @@ impl Service {
             Ok(Err(_)) | Err(_) => {
                 let retention = self.policy.archive.unwrap_or_default().retention;
                 let since_ms = self.now_ms().saturating_sub(millis(retention));
-                return Ok(Some(FurtherBack { since_ms: since_ms.max(filter.period().start), events: None }));
+                return Ok(Some(FurtherBack { since_ms: since_ms.max(filter.period().start), events: None, older: 0 }));
             }
         };
         let since_ms = since_ms.max(filter.period().start);
         let stored = self.plan_from(at, ReplayFilter { since_ms: Some(since_ms), ..filter.clone() }).await?;
-        if archived.events > stored.events {
-            return Ok(Some(FurtherBack { since_ms, events: Some(archived.events) }));
+        let events = (archived.events > stored.events).then_some(archived.events);
+        if events.is_none() && !archived.is_estimate {
+            return Ok(None);
         }
-        // The store forgets delivered events as new ones arrive, even between a dry run and its replay.
-        let wants_whole_period = filter.since_ms.is_some() && includes_delivered(filter) && archived.events > 0;
-        Ok((wants_whole_period || archived.is_estimate).then_some(FurtherBack { since_ms, events: None }))
+        Ok(Some(FurtherBack { since_ms, events, older: self.count_older(at, filter, since_ms).await? }))
+    }
+
+    /// The end of a period that has every event which an endpoint has got so far.
+    pub async fn end_of_history_ms(&self, at: &EndpointPath) -> Result<u64, Problem> {
+        // The store's clock dates the events, and can be ahead of this one.
+        let newest = self.store.attempts(&at.workspace, &at.endpoint, None, 1).await?;
+        Ok(self.now_ms().max(newest.first().map_or(0, |attempt| attempt.at_ms)) + 1)
+    }
+
+    /// Counts the matching events that the store has from before a time.
+    async fn count_older(&self, at: &EndpointPath, filter: &ReplayFilter, until_ms: u64) -> Result<u64, Problem> {
+        let older =
+            ReplayFilter { archive: false, until_ms: Some(until_ms.min(filter.period().end)), ..filter.clone() };
+        Ok(self.plan_from(at, older).await?.events)
     }
 
     /// The archive's plan, and the time at which the archive begins. `None` if no archive has payloads.

@@ -6,7 +6,6 @@ use recadero_api::request::page::Params;
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::ContactHash;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::replays::ResendableEvent;
 
 use crate::events::send_again::Selection;
 use crate::texts::{Text, Texts};
@@ -52,15 +51,13 @@ impl Filters {
     }
 
     /// What *Send again* takes. `None` for a single event, which has a button of its own.
-    pub fn to_selection(&self, listed: &[ResendableEvent]) -> Option<Selection> {
-        // A replay goes by the time of arrival, which can be days before the drop.
-        let first_arrival = |since_ms| listed.iter().map(|event| event.received_ms).fold(since_ms, u64::min);
+    pub fn to_selection(&self) -> Option<Selection> {
         self.event_id.is_empty().then(|| Selection {
             dropped: Some(true),
             reason: self.reason,
             event_type: self.event_type.clone(),
             contact_id: self.contact_id.clone(),
-            since_ms: self.since_ms.map(first_arrival),
+            since_ms: self.since_ms,
             until_ms: self.until_ms,
         })
     }

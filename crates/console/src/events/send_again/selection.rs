@@ -1,6 +1,8 @@
 //! Which events of a webhook are sent again. It travels in hidden fields, from a list to the confirmation.
 
+use recadero_api::history::dropped::DroppedFilter;
 use recadero_api::request::fields;
+use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::{ContactHash, EventType};
@@ -12,7 +14,6 @@ use crate::events::dropped::reason_name;
 use crate::texts::Texts;
 use crate::widgets::time_field;
 use crate::widgets::timestamp::Timestamp;
-use crate::widgets::url_query::url_query;
 
 /// The field `until` names the last second of the period, which is included.
 const SECOND_MS: u64 = 1_000;
@@ -49,14 +50,45 @@ impl Selection {
     /// The fields that [`Self::of`] reads.
     pub fn fields(&self) -> Vec<(&'static str, String)> {
         let state = self.dropped.map_or("", |dropped| if dropped { "dropped" } else { "delivered" });
-        self.with_filters(("state", state), self.until_ms.map(|until_ms| until_ms.saturating_sub(SECOND_MS)))
+        let last_ms = self.until_ms.map(|until_ms| until_ms.saturating_sub(SECOND_MS));
+        let mut fields = vec![
+            ("state", state.to_owned()),
+            ("reason", self.reason.map_or("", DropReason::as_str).to_owned()),
+            ("event_type", self.event_type.clone()),
+            ("contact_id", self.contact_id.clone()),
+            ("since", self.since_ms.map(rfc3339).unwrap_or_default()),
+            ("until", last_ms.map(rfc3339).unwrap_or_default()),
+        ];
+        fields.retain(|(_, value)| !value.is_empty());
+        fields
     }
 
-    /// The query of the list with these filters, with its question mark.
-    pub fn to_list_query(&self) -> String {
-        let outcome = if self.dropped == Some(false) { "delivered" } else { "" };
-        let query = url_query(self.with_filters(("outcome", outcome), self.until_ms));
-        if query.is_empty() { query } else { format!("?{query}") }
+    /// Turns a period in which events were dropped into the one in which they arrived, which can be days earlier. Lists go
+    /// by the first, and replays by the second.
+    pub async fn move_to_arrivals(&mut self, service: &Service, at: &EndpointPath) -> Result<(), Problem> {
+        if self.dropped != Some(true) || self.since_ms.or(self.until_ms).is_none() {
+            return Ok(());
+        }
+        let filter = DroppedFilter {
+            reason: self.reason,
+            event_type: (!self.event_type.is_empty()).then_some(self.event_type.as_str()),
+            event_id: None,
+            contact: self.contact(),
+            span_ms: self.since_ms.unwrap_or(0)..u64::MAX,
+        };
+        let mut within = Vec::new();
+        let mut later = Vec::new();
+        for event in service.dropped(&at.workspace, &at.endpoint, &filter, 0, usize::MAX).await? {
+            match event.dropped.zip(self.until_ms) {
+                Some(((_, dropped_ms), until_ms)) if dropped_ms >= until_ms => later.push(event.received_ms),
+                _ => within.push(event.received_ms),
+            }
+        }
+        let last_ms = within.iter().copied().max().unwrap_or(0);
+        later.retain(|received_ms| *received_ms > last_ms);
+        self.since_ms = self.since_ms.map(|since_ms| within.into_iter().fold(since_ms, u64::min));
+        self.until_ms = self.until_ms.map(|until_ms| later.into_iter().fold(until_ms, u64::min));
+        Ok(())
     }
 
     pub fn to_filter(&self, service: &Service) -> Result<ReplayFilter, Problem> {
@@ -72,7 +104,7 @@ impl Selection {
             event_types,
             reason: self.reason,
             dropped: self.dropped,
-            contact: (!self.contact_id.is_empty()).then(|| ContactHash::of(&self.contact_id)),
+            contact: self.contact(),
             ..ReplayFilter::default()
         })
     }
@@ -100,17 +132,7 @@ impl Selection {
         parts.join(" · ")
     }
 
-    /// A value for the state, followed by those of the other filters that are set.
-    fn with_filters(&self, (name, state): (&'static str, &str), until_ms: Option<u64>) -> Vec<(&'static str, String)> {
-        let mut values = vec![
-            (name, state.to_owned()),
-            ("reason", self.reason.map_or("", DropReason::as_str).to_owned()),
-            ("event_type", self.event_type.clone()),
-            ("contact_id", self.contact_id.clone()),
-            ("since", self.since_ms.map(rfc3339).unwrap_or_default()),
-            ("until", until_ms.map(rfc3339).unwrap_or_default()),
-        ];
-        values.retain(|(_, value)| !value.is_empty());
-        values
+    fn contact(&self) -> Option<ContactHash> {
+        (!self.contact_id.is_empty()).then(|| ContactHash::of(&self.contact_id))
     }
 }
