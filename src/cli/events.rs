@@ -223,7 +223,9 @@ fn row(event: &Record) -> [String; 4] {
         *states.entry(state(&delivery)).or_default() += 1;
     }
     let mut parts: Vec<_> = states.iter().map(|(state, number)| format!("{number} {state}")).collect();
-    if parts.is_empty() {
+    if event.value("incomplete") == true {
+        parts.push("incomplete".to_owned());
+    } else if parts.is_empty() {
         parts.push(UNWANTED.to_owned());
     }
     if event.value("has_more_deliveries") == true {
@@ -248,6 +250,9 @@ async fn show(target: &Target) -> anyhow::Result<()> {
         Some(endpoint) => client.get(&target.path(Some(endpoint))).await?,
         None => target.logged(&client).await?,
     };
+    if event.value("incomplete") == true {
+        eprintln!("warning: a part of the archive cannot be read, so deliveries and attempts may be missing");
+    }
     if target.json {
         return output::print(&output::json_lines([&event]));
     }
@@ -286,7 +291,7 @@ async fn table_of_deliveries(target: &Target, client: &Client, event: &Record) -
         anyhow::Ok([endpoint, sequence, state(&delivery), reason, at, facts.status, facts.url])
     };
     let rows: Vec<_> = stream::iter(deliveries(event)).map(row).buffered(ENDPOINTS_AT_ONCE).try_collect().await?;
-    if rows.is_empty() {
+    if rows.is_empty() && event.value("incomplete") != true {
         return Ok(format!("{UNWANTED}\n"));
     }
     Ok(output::table(["ENDPOINT", "SEQUENCE", "STATE", "REASON", "AT", "ENDPOINT STATUS", "CURRENT URL"], rows))

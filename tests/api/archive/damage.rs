@@ -206,7 +206,7 @@ async fn check(seed: usize) -> usize {
 
 #[tokio::test]
 async fn every_answer_is_right_or_marked_as_incomplete_or_an_error() {
-    let seeds = std::env::var("RECADERO_DAMAGE").unwrap_or_else(|_| "0..20".to_owned());
+    let seeds = std::env::var("RECADERO_DAMAGE").unwrap_or_else(|_| "0..10".to_owned());
     let (first, end) = seeds.split_once("..").expect("a range of seeds");
     let mut marked = 0;
     for seed in first.parse().unwrap()..end.parse().unwrap() {

@@ -9,8 +9,9 @@ use object_store::ObjectStoreExt;
 use object_store::memory::InMemory;
 use recadero::archive::{Archive, Parts};
 use recadero::clock::Clock;
-use recadero::store::append::Append;
+use recadero::store::append::{Append, Part};
 use recadero::store::archive::Archive as _;
+use recadero::store::event_log::EventQuery;
 use recadero::store::journal::Erased;
 use recadero::store::memory::MemoryStore;
 use recadero::store::replays::{Replay, ReplayFilter};
@@ -213,4 +214,20 @@ async fn merges_go_on_around_a_damaged_file_and_keep_what_it_hides() {
         let found = it.archive().event(&ws("w"), &ep("ep_a"), &ev(&format!("e{number}"))).await.unwrap();
         assert_eq!(found.event.is_some(), number > 0, "e{number}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_page_has_the_deliveries_of_an_event_whose_parts_are_in_two_files() {
+    let it = Counted::new().await;
+    it.fixture.create_endpoint("ep_b", 1).await;
+    let event = it.fixture.event("w", "e", None).await;
+    let first = Part { after: None, until: Some(ep("ep_a")) };
+    let second = Part { after: Some(ep("ep_a")), until: None };
+    for (part, endpoint) in [(first, "ep_a"), (second, "ep_b")] {
+        it.fixture.append(&[Append { part, lanes: vec![lane(endpoint)], ..event.clone() }]).await;
+        it.archive().flush().await.unwrap();
+        it.fixture.advance(SECOND);
+    }
+    let page = it.archive().logged_events(&ws("w"), &EventQuery::default()).await.unwrap();
+    assert_eq!(Vec::from_iter(page.events[0].deliveries.iter().map(|it| it.endpoint.as_str())), ["ep_a", "ep_b"]);
 }

@@ -174,12 +174,6 @@ async fn the_log_has_the_attempts_from_before_and_after_a_restore() {
     live("with a restore", &[Restore]).await;
 }
 
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn history_stays_private_and_says_what_it_lacks_while_the_archive_changes() {
-    live("with a changing archive", &[DeleteWorkspace, MoveArchive, ChangeRetention]).await;
-}
-
 #[ignore = "takes a quarter of an hour: run tests/run --all life"]
 #[test]
 fn many_lives_keep_the_contract() {

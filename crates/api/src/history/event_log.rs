@@ -408,7 +408,7 @@ impl Service {
     pub async fn has_logged_events(&self, workspace: &WorkspaceId) -> Result<bool, Problem> {
         let Some(archive) = self.archive() else { return Ok(false) };
         let page = archive.logged_events(workspace, &EventQuery { limit: 1, ..EventQuery::default() }).await?;
-        Ok(!page.events.is_empty() || page.has_more)
+        Ok(!page.events.is_empty() || page.has_more || page.is_incomplete)
     }
 
     /// Whether the log also gets the events that no endpoint got.

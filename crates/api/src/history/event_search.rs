@@ -45,6 +45,8 @@ pub struct FoundEvent {
     /// Each endpoint that got it, and its state there if that is known.
     pub deliveries: Vec<(EndpointId, Option<EventState>)>,
     pub has_more_deliveries: bool,
+    /// Whether deliveries may be missing.
+    pub is_incomplete: bool,
 }
 
 /// The result of a step.
@@ -234,6 +236,7 @@ impl From<&LoggedEvent> for FoundEvent {
             at_ms: logged.event.at_ms,
             deliveries: deliveries.map(|it| (it.endpoint.clone(), it.state.map(|(state, _)| state))).collect(),
             has_more_deliveries: logged.has_more_deliveries,
+            is_incomplete: logged.is_incomplete,
         }
     }
 }
@@ -246,6 +249,7 @@ impl From<StoredEvent> for FoundEvent {
             at_ms: event.at_ms,
             deliveries: event.deliveries,
             has_more_deliveries: false,
+            is_incomplete: false,
         }
     }
 }

@@ -70,6 +70,7 @@ struct Row {
     /// The class and the label of each state, and the webhooks at which the event is in it.
     states: Vec<(&'static str, Text, String)>,
     has_more_deliveries: bool,
+    is_incomplete: bool,
 }
 
 impl FoundEvents {
@@ -247,6 +248,7 @@ async fn rows(
             name: event_names::name(texts, &service.event_types, &event.event_type),
             at: Timestamp(event.at_ms),
             has_more_deliveries: event.has_more_deliveries,
+            is_incomplete: event.is_incomplete,
             id: event.id,
         }
     };
