@@ -10,7 +10,7 @@ mod facts;
 use std::sync::Arc;
 
 pub use email_body::EmailBody;
-use facts::Facts;
+use facts::{Facts, Lost};
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Store;
@@ -41,7 +41,7 @@ impl EmailWriter {
         if to.is_empty() {
             return Ok(None);
         }
-        Ok(Some((to, EmailBody::of(notice, &facts, &self.policy, self.public_url.as_ref()))))
+        Ok(Some((to, self.body(notice, &facts).await?)))
     }
 
     /// Writes the text for a notice to a URL.
@@ -50,7 +50,12 @@ impl EmailWriter {
     ///
     /// As for [`EmailWriter::write`].
     pub async fn write_body(&self, notice: &Notice) -> Result<EmailBody, String> {
-        Ok(EmailBody::of(notice, &self.read_facts(notice).await?, &self.policy, self.public_url.as_ref()))
+        self.body(notice, &self.read_facts(notice).await?).await
+    }
+
+    async fn body(&self, notice: &Notice, facts: &Facts) -> Result<EmailBody, String> {
+        let lost = Lost::read(&*self.store, &self.policy, notice, facts).await.map_err(|error| error.to_string())?;
+        Ok(EmailBody::with_lost(notice, facts, lost, &self.policy, self.public_url.as_ref()))
     }
 
     async fn read_facts(&self, notice: &Notice) -> Result<Facts, String> {

@@ -92,11 +92,11 @@ texts! {
                          los más antiguos.",
                 }
                 Occasion::Evicted => {
-                    en: "So many events were waiting for this webhook in {workspace} that we ran out of room. On {at}, \
-                         we began to delete the oldest ones. More may follow while so many wait.",
-                    es: "Había tantos eventos en espera para este webhook de {workspace} que nos quedamos sin espacio. \
-                         El {at} empezamos a eliminar los más antiguos. Podríamos eliminar más mientras haya tantos \
-                         en espera.",
+                    en: "This webhook in {workspace} had so many undelivered events that we ran out of room. On {at}, \
+                         we began to delete the oldest ones. More may follow until it catches up.",
+                    es: "Este webhook de {workspace} tenía tantos eventos sin entregar que nos quedamos sin espacio. \
+                         El {at} empezamos a eliminar los más antiguos. Podríamos eliminar más hasta que se ponga al \
+                         día.",
                 }
             }
         }
@@ -152,11 +152,15 @@ texts! {
             en: "The event history keeps each for up to {archived_for} after we received it.",
             es: "El historial de eventos conserva cada uno hasta {archived_for} después de recibirlo.",
         }
+        lost_copies {
+            en: "This includes copies that you had resent, so your server may lack fewer events.",
+            es: "La cifra incluye copias que habías reenviado, así que a tu servidor podrían faltarle menos eventos.",
+        }
         send_lost_again {
             en: "To get the lost events once the webhook works, open its events, choose the dropped ones, and select \
-                 Send again.",
+                 Send again. You first see how many the history has.",
             es: "Para recuperar los eventos perdidos cuando el webhook funcione, abre sus eventos, elige los \
-                 descartados y selecciona Enviar de nuevo.",
+                 descartados y selecciona Enviar de nuevo. Antes verás cuántos tiene el historial.",
         }
         /// Follows a warning that events will be deleted, with or without an archive that has them.
         after_deletion(is_archived: bool) -> Text {

@@ -65,5 +65,6 @@ fn lost(lost: &Value) -> String {
     if lost.is_null() {
         return String::new();
     }
-    format!("{} since {}; {}", lost["events"], text(&lost["since"]), text(&lost["detail"]))
+    let copies = if lost["includes_copies"] == true { ", including resent copies" } else { "" };
+    format!("{} since {}{copies}; {}", lost["events"], text(&lost["since"]), text(&lost["detail"]))
 }

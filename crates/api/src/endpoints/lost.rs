@@ -13,8 +13,9 @@ use crate::{Problem, Service};
 pub struct Lost {
     /// What the store has counted.
     pub loss: Loss,
-    /// Whether the archive keeps the workspace's payloads.
+    /// Whether the archive has the workspace's payloads of that time.
     pub is_archived: bool,
+    since_ms: u64,
 }
 
 impl Service {
@@ -22,12 +23,12 @@ impl Service {
     #[doc(hidden)]
     pub async fn lost(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Lost>, Problem> {
         let loss = self.store.loss(workspace, &endpoint.id).await?;
-        let Some(mut loss) = loss.filter(|loss| loss.is_recent(self.now_ms())) else { return Ok(None) };
-        if loss.since_ms == 0 {
-            loss.since_ms = endpoint.config.created_ms;
-        }
+        let Some(loss) = loss.filter(|loss| loss.is_recent(self.now_ms())) else { return Ok(None) };
+        let since_ms = if loss.includes_copies() { endpoint.config.created_ms } else { loss.since_ms };
         let retention = self.store.workspace(workspace).await?.unwrap_or_default().retention;
-        Ok(Some(Lost { loss, is_archived: retention.archived_for(&self.policy).is_some() }))
+        let is_archived =
+            loss.may_be_archived(self.store.archive_since_ms(), retention.archived_for(&self.policy), self.now_ms());
+        Ok(Some(Lost { loss, is_archived, since_ms }))
     }
 }
 
@@ -37,28 +38,31 @@ impl Service {
 pub struct LostView {
     /// The number of events. Sending them again does not lower it.
     events: u64,
+    /// Whether some were resent copies. The receiver may then lack fewer events, or none.
+    includes_copies: bool,
     /// None of them was received earlier. Use it as `filter.since` of a replay.
     #[schema(format = DateTime)]
     since: String,
     /// When the last of them was lost.
     #[schema(format = DateTime)]
     last_at: String,
-    /// Whether the archive keeps the workspace's payloads, so that a replay can send the events within its retention.
+    /// Whether the archive reaches back to the loss. The dry run of a replay says how many of the events it has.
     archived: bool,
     /// How to get them back, in one line for people.
     detail: &'static str,
 }
 
 impl From<Lost> for LostView {
-    fn from(Lost { loss, is_archived }: Lost) -> Self {
+    fn from(Lost { loss, is_archived, since_ms }: Lost) -> Self {
         Self {
             events: loss.events,
-            since: rfc3339(loss.since_ms),
+            includes_copies: loss.includes_copies(),
+            since: rfc3339(since_ms),
             last_at: rfc3339(loss.last_ms),
             archived: is_archived,
             detail: match is_archived {
-                true => "a replay from the archive with the state `dropped` sends them again",
-                false => "they cannot be resent; publish them again with new ids",
+                true => "a replay from the archive with the state `dropped` sends those that the archive has",
+                false => "they cannot be resent; check what the receiver lacks, and publish that again",
             },
         }
     }

@@ -62,6 +62,7 @@ struct Failure {
 struct LostNote {
     count: String,
     advice: Text,
+    includes_copies: bool,
     last: Timestamp,
 }
 
@@ -211,7 +212,12 @@ impl Story {
             false => (texts.mail.gone, texts.overview.lost_for_good),
         };
         let count = format!("{label}: {}.", page.context.locale.events(lost.loss.events));
-        self.lost = Some(LostNote { count, advice, last: Timestamp(lost.loss.last_ms) });
+        self.lost = Some(LostNote {
+            count,
+            advice,
+            includes_copies: lost.loss.includes_copies(),
+            last: Timestamp(lost.loss.last_ms),
+        });
         // With dropped events in the list, there is such a button already.
         if lost.is_archived && matches!(self.state, State::Healthy | State::New) {
             let label = texts.overview.recover_lost.to_owned();

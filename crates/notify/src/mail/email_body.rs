@@ -5,19 +5,17 @@
 //!   characters. The HTML template escapes them.
 //! - Secrets and headers of an endpoint, and the query of its URL, never reach a template. A link grants no access.
 
-use std::time::Duration;
-
 use askama::Template;
 use recadero_core::failures::FailureCause;
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
-use recadero_core::store::records::{DroppedSummary, Endpoint};
+use recadero_core::store::records::Endpoint;
 use recadero_texts::Explanation;
 use recadero_texts::{Locale, Mail, Occasion, Texts, fill, short_duration};
 use url::Url;
 
-use super::facts::Facts;
+use super::facts::{Facts, Lost};
 
 /// The maximum length of a response excerpt, in characters and in lines.
 const EXCERPT_CHARS_MAX: usize = 300;
@@ -45,8 +43,18 @@ pub struct EmailBody {
 impl EmailBody {
     /// Writes the e-mail for a notice in the language of its workspace. Without a `public_url` it contains no links.
     pub fn of(notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> Self {
+        Self::with_lost(notice, facts, Lost::of_endpoint(facts, policy), policy, public_url)
+    }
+
+    pub(super) fn with_lost(
+        notice: &Notice,
+        facts: &Facts,
+        lost: Lost,
+        policy: &Policy,
+        public_url: Option<&Url>,
+    ) -> Self {
         const INFALLIBLE: &str = "templates of strings and numbers do not fail";
-        let view = &View::of(notice, facts, policy, public_url);
+        let view = &View::of(notice, facts, lost, policy, public_url);
         let (text, html) = (Text { view }.render().expect(INFALLIBLE), Html { view }.render().expect(INFALLIBLE));
         Self {
             subject: one_line(&format!("{}: {} ({})", view.title, view.name, view.workspace), usize::MAX),
@@ -119,7 +127,7 @@ struct Last {
 }
 
 impl View {
-    fn of(notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> Self {
+    fn of(notice: &Notice, facts: &Facts, lost: Lost, policy: &Policy, public_url: Option<&Url>) -> Self {
         let locale = Locale::of(facts.workspace.as_ref().map_or("", |workspace| &workspace.locale));
         let (texts, occasion, endpoint) = (&Texts::of(locale).mail, Occasion::of(notice), facts.endpoint.as_ref());
         let own_policy = endpoint.map(|endpoint| endpoint.config.policy_under(policy));
@@ -135,9 +143,7 @@ impl View {
             occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
         let last = facts.last.as_ref();
         let explanation = last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, policy));
-        let is_archived = archived_for(facts, policy).is_some();
-        let advice =
-            endpoint.map(|endpoint| advice(texts, occasion, endpoint, explanation.as_ref(), is_archived).join(" "));
+        let advice = endpoint.map(|endpoint| advice(texts, occasion, endpoint, explanation.as_ref(), lost).join(" "));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
         let (below, button) = match (asks_to_enable, is_about_drops) {
             (true, _) => ("", texts.enable_button),
@@ -163,16 +169,17 @@ impl View {
             url: endpoint.map_or_else(|| format!("{} ({})", notice.endpoint, texts.deleted), url_without_query),
             description: endpoint.map(|endpoint| short(&endpoint.config.description)).unwrap_or_default(),
             figures: endpoint.map_or_else(Vec::new, |endpoint| {
-                let DroppedSummary { events, gone, .. } = endpoint.dropped;
                 let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, texts.waiting_note)];
                 // Lost events were dropped too, so a zero beside them would be false.
-                if events > 0 || gone == 0 {
-                    figures.push(figure(texts.dropped, events, texts.dropped_note));
+                if endpoint.dropped.events > 0 || lost.events == 0 {
+                    figures.push(figure(texts.dropped, endpoint.dropped.events, texts.dropped_note));
                 }
-                if gone > 0 && is_archived {
-                    figures.push(figure(texts.lost, gone, texts.lost_note));
-                } else if gone > 0 {
-                    figures.push(figure(texts.gone, gone, texts.gone_note));
+                if lost.events > 0 {
+                    let (label, note) =
+                        if lost.is_archived { (texts.lost, texts.lost_note) } else { (texts.gone, texts.gone_note) };
+                    let note =
+                        if lost.includes_copies { format!("{} {note}", texts.lost_copies) } else { note.to_owned() };
+                    figures.push(Figure { label, events: locale.events(lost.events), note: Some(fill(&note)) });
                 }
                 figures
             }),
@@ -216,16 +223,12 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
         ("success", policy.success.in_words("2xx", Texts::of(locale).mail.or)),
         ("timeout", locale.duration(policy.timeout)),
         ("kept_for", locale.duration(policy.limits.backlog_age)),
-        ("archived_for", archived_for(facts, policy).map(short_duration).unwrap_or_default()),
+        ("archived_for", facts.archived_for(policy).map(short_duration).unwrap_or_default()),
         ("failed_at", time(facts.last.as_ref().map(|last| last.at_ms))),
         ("retried_at", time(endpoint.and_then(|endpoint| endpoint.next_probe_ms))),
         ("dropped_expire", time(endpoint.and_then(|endpoint| endpoint.dropped.expires_ms))),
         ("certificate_expires", time(certificate.map(|certificate| certificate.expires_ms))),
     ]
-}
-
-fn archived_for(facts: &Facts, policy: &Policy) -> Option<Duration> {
-    facts.workspace.as_ref().map(|workspace| workspace.retention).unwrap_or_default().archived_for(policy)
 }
 
 /// The paragraphs in front of the endpoint's URL.
@@ -238,7 +241,7 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
         Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
         Occasion::Expiring | Occasion::Behind => {
-            vec![(texts.opening)(occasion), (texts.after_deletion)(archived_for(facts, policy).is_some())]
+            vec![(texts.opening)(occasion), (texts.after_deletion)(facts.archived_for(policy).is_some())]
         }
         _ => vec![(texts.opening)(occasion)],
     }
@@ -250,14 +253,14 @@ fn advice<'a>(
     occasion: Occasion,
     endpoint: &Endpoint,
     explanation: Option<&'a Explanation>,
-    is_archived: bool,
+    lost: Lost,
 ) -> Vec<&'a str> {
     let (is_disabled, has_dropped) = (endpoint.disabled.is_some(), endpoint.dropped.events > 0);
     let action = explanation.map(|explanation| explanation.action.as_str());
     let repair = Some(action.unwrap_or(texts.answer_in_time));
     let resend = has_dropped.then_some(texts.resend_dropped);
-    let has_lost = endpoint.dropped.gone > 0 || occasion == Occasion::Evicted;
-    let way_back = has_lost.then_some(if is_archived { texts.send_lost_again } else { texts.fetch_gone });
+    let has_lost = lost.events > 0 || occasion == Occasion::Evicted;
+    let way_back = has_lost.then_some(if lost.is_archived { texts.send_lost_again } else { texts.fetch_gone });
     let rest = if has_dropped || has_lost { resend } else { Some(texts.nothing_to_do) };
     let with_dropped = has_dropped.then_some(texts.with_dropped);
     let then_enable = Some(if endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.then_enable });

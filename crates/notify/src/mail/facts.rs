@@ -6,6 +6,8 @@
 //! The log has more failures than the quota counts, because overlapping ones count once. An e-mail therefore lists only as
 //! many of the newest as the quota has counted, so that its numbers add up.
 
+use std::time::Duration;
+
 use recadero_core::failures::{FailureCause, count_causes, recent_failures};
 use recadero_core::ids::EndpointId;
 use recadero_core::reporting::notice::Notice;
@@ -24,8 +26,7 @@ pub struct Facts {
     pub platform: String,
     /// `None` if the workspace was never set.
     pub workspace: Option<Workspace>,
-    /// The endpoint that the e-mail is about. `None` if it has been deleted since. Its `dropped.gone` counts all
-    /// events that were lost in the outage, even if that is over.
+    /// The endpoint that the e-mail is about. `None` if it has been deleted since.
     pub endpoint: Option<Endpoint>,
     /// For a warning about a shared quota: how many failures it counts. `endpoint` is then the one with most of them.
     /// `None` if failures have left the window since the notice, whose own count and endpoint are shown instead.
@@ -36,6 +37,44 @@ pub struct Facts {
     pub last: Option<Attempt>,
     /// For a notice about the error quota: other endpoints with failed attempts in the window, most failures first.
     pub others: Vec<(Endpoint, u32)>,
+}
+
+impl Facts {
+    /// How long the archive can send the workspace's events again.
+    pub fn archived_for(&self, policy: &Policy) -> Option<Duration> {
+        self.workspace.as_ref().map(|workspace| workspace.retention).unwrap_or_default().archived_for(policy)
+    }
+}
+
+/// What an e-mail says about lost events.
+#[derive(Clone, Copy, Debug)]
+pub struct Lost {
+    pub events: u64,
+    pub includes_copies: bool,
+    pub is_archived: bool,
+}
+
+impl Lost {
+    /// What the endpoint's own record says. It forgets a loss at the next delivery.
+    pub fn of_endpoint(facts: &Facts, policy: &Policy) -> Self {
+        let events = facts.endpoint.as_ref().map_or(0, |endpoint| endpoint.dropped.gone);
+        Self { events, includes_copies: false, is_archived: facts.archived_for(policy).is_some() }
+    }
+
+    /// Reads the count of the outage that a notice belongs to.
+    pub async fn read(store: &dyn Store, policy: &Policy, notice: &Notice, facts: &Facts) -> Result<Self> {
+        if let Some(endpoint) = &facts.endpoint
+            && let Some(loss) = store.loss(&notice.workspace, &endpoint.id).await?
+        {
+            let is_current = loss.is_of_last_outage(endpoint.enable_epoch) && loss.is_recent(notice.at_ms);
+            if is_current || notice.at_ms <= loss.last_ms {
+                let is_archived =
+                    loss.may_be_archived(store.archive_since_ms(), facts.archived_for(policy), notice.at_ms);
+                return Ok(Self { events: loss.events, includes_copies: loss.includes_copies(), is_archived });
+            }
+        }
+        Ok(Self::of_endpoint(facts, policy))
+    }
 }
 
 /// Reads the details for a notice.
@@ -60,15 +99,7 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
         None if is_warning => (&notice.endpoint, notice.count.unwrap_or_default()),
         None => (&notice.endpoint, u64::from(policy.quota.limit) + 1),
     };
-    let mut endpoint = store.endpoint(workspace, id).await?;
-    if let Some(endpoint) = &mut endpoint
-        && let Some(loss) = store.loss(workspace, id).await?
-    {
-        let is_of_this_outage = loss.is_of_last_outage(endpoint.enable_epoch) && loss.is_recent(notice.at_ms);
-        if is_of_this_outage || notice.at_ms <= loss.last_ms {
-            endpoint.dropped.gone = loss.events;
-        }
-    }
+    let endpoint = store.endpoint(workspace, id).await?;
     let last_attempt = endpoint.as_ref().and_then(|endpoint| endpoint.last_attempt.as_ref());
     let mut failures = match occasion {
         Occasion::Recovered | Occasion::Certificate => Vec::new(),
