@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::settings::policy::{Limits, Policy};
 use serde_json::{Value, json};
 
 use crate::console::{Browser, location};
 use crate::pages_outage::assert_shows;
-use crate::service::{Service, StoreKind};
+use crate::service::{PARTITIONS, Service, StoreKind};
 
 promises! {
     a_held_event_and_its_automatic_tries_are_called_so_and_skipping_it_enables_the_endpoint,
@@ -18,6 +19,7 @@ promises! {
     an_event_whose_delivery_has_left_the_log_is_not_called_dropped,
     an_event_that_was_lost_to_the_byte_limit_is_found_as_dropped,
     an_old_request_is_not_shown_with_new_settings,
+    a_dropped_event_is_not_mistaken_for_a_delivered_one_with_its_id,
 }
 
 const FAILED: Outcome = Outcome::Failed(FailureReason::Status);
@@ -149,5 +151,22 @@ async fn an_old_request_is_not_shown_with_new_settings(kind: StoreKind) {
     for page in pages(&service, &endpoint, "e").await {
         assert_shows(&page, &["https://r.example/", " changed"]);
         assert!(!page.contains("x-new"), "{page}");
+    }
+}
+
+async fn a_dropped_event_is_not_mistaken_for_a_delivered_one_with_its_id(kind: StoreKind) {
+    let service = Service::with_limits(kind, Limits { dedupe_window: MINUTE, ..Limits::default() }).await;
+    let endpoint = service.endpoint().await;
+    service.append_body(&endpoint, "e", "[1]").await;
+    service.attempt_for(&endpoint, 1).await;
+    service.pass(5 * MINUTE);
+    service.store.maintain(Partition::of(&WorkspaceId::trusted("acme"), PARTITIONS), None).await.unwrap();
+    service.append_body(&endpoint, "e", "[2]").await;
+    service.post(&format!("{endpoint}/disable"), "").await;
+    service.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await;
+    for state in ["dropped", "waiting"] {
+        let event = service.get(&format!("{endpoint}/events/e")).await.body;
+        assert_eq!(json!([event["state"], event["payload"]]), json!([state, [2]]));
+        service.post(&format!("{endpoint}/events/e/resend"), "").await;
     }
 }

@@ -322,7 +322,7 @@ class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
 
 
 class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
-    dump, migrations = FIFTH_WITH_ARCHIVE, []
+    dump, migrations, final_format = FIFTH_WITH_ARCHIVE, [], 6
     known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
 
 

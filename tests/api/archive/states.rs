@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::settings::policy::Limits;
 use recadero_core::store::lease::{Claim, ClaimRequest, Token};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -10,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::FAILED;
 use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, names};
 use super::replays::{SoleOwner, missed, run};
+use crate::console::Browser;
 use crate::service::{StoreKind, lane};
 
 promises! {
@@ -20,6 +22,7 @@ promises! {
     a_replay_leaves_another_event_with_the_same_id_in_the_dropped_list,
     a_missed_event_has_the_state_of_its_copies,
     a_list_s_twenty_deliveries_include_the_one_that_has_failed,
+    sending_dropped_events_again_takes_the_lost_ones_and_not_copies_of_delivered_ones,
 }
 
 fn of_dropped(is_dry_run: bool) -> Value {
@@ -150,6 +153,7 @@ async fn a_replay_leaves_another_event_with_the_same_id_in_the_dropped_list(kind
     let endpoint = it.endpoint().await;
     it.deliver_new(&endpoint, vec!["same".to_owned()]).await;
     it.after(3 * DAY).await.drop_event(&endpoint, "same").await;
+    assert_eq!(it.get(&format!("{endpoint}/events/same")).await.body["payload"], json!({}));
     let first_day = json!({"archive": true, "filter": {"since": "2026-01-01", "until": "2026-01-02"}});
     assert_eq!(run(&it, &endpoint, first_day, 9).await.len(), 1);
     assert_eq!(state(&it, &endpoint, "same").await, "dropped");
@@ -188,6 +192,22 @@ async fn a_list_s_twenty_deliveries_include_the_one_that_has_failed(kind: StoreK
     }
     it.attempt(&last, FAILED, AfterFailure::Drop).await;
     assert_eq!(state(&it, &last, "e").await, "dropped");
+}
+
+async fn sending_dropped_events_again_takes_the_lost_ones_and_not_copies_of_delivered_ones(kind: StoreKind) {
+    let it = Archived::with_limits(kind, Limits { dropped_events: 2, ..Limits::default() }).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("e", 0..2)).await;
+    it.drop_event(&endpoint, "lost").await;
+    for id in names("e", 0..2) {
+        resend(&it, &endpoint, &id).await;
+        it.attempt(&endpoint, FAILED, AfterFailure::Drop).await;
+    }
+    let path = endpoint.replace("/v1", "/console");
+    let mut browser = Browser::of(&it, "acme", false).await;
+    let page = browser.get(&format!("{path}/dropped")).await;
+    let question = browser.send(&page, &format!("{path}/replay"), &[("state", "dropped")]).await;
+    assert!(question.text.contains("Resend 1 event?"), "{question:?}");
 }
 
 /// Drops 500 events at several endpoints, recovers them, and reads one page with all of them.
@@ -232,6 +252,11 @@ async fn copies_that_the_previous_format_does_not_record_are_found_by_their_atte
     it.store.heartbeat(None).await.unwrap();
     assert_a_page_shows_recovered_events(&mut it, 2).await;
     assert!(!it.has_text("waiting").await, "the previous release would refuse such an entry");
+
+    let endpoint = it.endpoint().await;
+    it.drop_event(&endpoint, "resent").await;
+    resend(&it, &endpoint, "resent").await;
+    assert_eq!(it.get(&format!("{endpoint}/events/resent")).await.body["state"], "waiting");
 }
 
 #[tokio::test]

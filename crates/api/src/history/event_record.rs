@@ -4,11 +4,13 @@
 
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::archive::ArchivedEvent;
 use recadero_core::store::event_state::{Fact, decide};
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::as_resent;
 use recadero_core::store::queue_place::LocatedEvent;
-use recadero_core::store::records::Attempt;
+use recadero_core::store::records::{Attempt, DroppedEvent};
+use recadero_core::store::seek::Seek;
 
 use crate::history::archived::merge_attempts;
 use crate::{Problem, Service};
@@ -41,6 +43,8 @@ pub struct StoredRecords {
     pub(crate) others: Vec<PastEvent>,
     /// Whether the dropped list has the event itself, which shows that it was never resent.
     pub(crate) is_still_dropped: bool,
+    /// Lower numbers are known to belong to earlier events with the id.
+    first_seq: u64,
 }
 
 impl StoredRecords {
@@ -49,10 +53,11 @@ impl StoredRecords {
         let attempts = self.attempts.iter().rev().map(Fact::from);
         let mut facts: Vec<_> = attempts.chain(self.others.iter().map(Fact::from)).collect();
         let originals = self.attempts.iter().filter(|attempt| !attempt.row.resend);
-        let first_seq = originals.map(|attempt| attempt.seq).max().unwrap_or(0);
+        let mut first_seq = originals.map(|attempt| attempt.seq).fold(self.first_seq, u64::max);
         let mut is_final = self.is_still_dropped;
         if let Some(LocatedEvent { event, place }) = &self.located {
             if let Some(seq) = event.original_seq.filter(|seq| *seq > 0) {
+                first_seq = first_seq.max(seq);
                 facts.insert(0, Fact { seq, state: None, at_ms: event.at_ms });
             }
             if place.is_some() {
@@ -106,7 +111,6 @@ impl Service {
     ) -> Result<Option<EventRecord>, Problem> {
         // The queue comes first: an event that leaves it meanwhile is then in the log.
         let located = self.locate_event(workspace, endpoint, id).await?;
-        let log = self.stored_rows(workspace, endpoint, |attempt| attempt.row.event_id == *id).await?;
         let mut is_incomplete = false;
         let archived = match self.archive() {
             None => Default::default(),
@@ -120,23 +124,75 @@ impl Service {
                 Err(error) => return Err(error.into()),
             },
         };
+        let log = if self.has_all_attempts(workspace, &archived).await? {
+            StoredRows::default()
+        } else {
+            self.stored_rows(workspace, endpoint, |attempt| attempt.row.event_id == *id).await?
+        };
         let stored_rows = log.rows.len();
         let attempts = merge_attempts(log.rows, archived.attempts);
         // The archive's rows alone do not show that nothing has followed them.
         let missing_until_ms = if attempts.len() > stored_rows { Some(u64::MAX) } else { log.missing_until_ms };
         let mut stored = StoredRecords { attempts, missing_until_ms, located, ..StoredRecords::default() };
         if archived.state.is_none() {
+            self.turn_to_later_drop(workspace, endpoint, &mut stored).await?;
             self.complete_records(workspace, endpoint, id, &mut stored).await?;
         }
-        let state = archived.state.or_else(|| stored.state());
+        // Before storage format 7, the archive learns of a copy only from its first attempt.
+        let waits = stored.located.as_ref().is_some_and(|located| located.event.resend && located.place.is_some());
+        let state = match archived.state {
+            Some(EventState::Dropped(_) | EventState::Skipped(_)) if waits => stored.state(),
+            state => state.or_else(|| stored.state()),
+        };
         let Some(event_type) = archived.event_type.or(stored.type_and_time().map(|(event_type, _)| event_type)) else {
             return Ok(None);
         };
         stored.attempts.truncate(ATTEMPTS_MAX);
+        // The payload that the store keeps can be that of an earlier event with the id.
+        let received_ms = archived.event.as_ref().map_or(0, |event| event.at_ms);
+        stored.located.take_if(|located| located.place.is_none() && located.event.at_ms < received_ms);
         let located =
             stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));
         is_incomplete |= archived.is_incomplete;
         Ok(Some(EventRecord { event_type, state, located, attempts: stored.attempts, is_incomplete }))
+    }
+
+    /// Whether the archive has been complete since an event arrived. The store's log, which has no index, is then not read.
+    async fn has_all_attempts(&self, workspace: &WorkspaceId, archived: &ArchivedEvent) -> Result<bool, Problem> {
+        let ArchivedEvent { event: Some(event), state: Some(_), is_incomplete: false, .. } = archived else {
+            return Ok(false);
+        };
+        let Some(reach) = self.archive_reach(workspace).await? else { return Ok(false) };
+        Ok(reach.since_ms <= event.at_ms && reach.gap.is_none_or(|gap| gap.until_ms < event.at_ms))
+    }
+
+    /// The event in the dropped list that has the id of a located one, if it was queued later. The store prefers a kept payload.
+    pub(crate) async fn later_drop(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        located: Option<&LocatedEvent>,
+    ) -> Result<Option<DroppedEvent>, Problem> {
+        let Some(LocatedEvent { event, place: None }) = located else { return Ok(None) };
+        let Some(last) = self.store.drops_of(workspace, endpoint, &event.id).await?.pop() else { return Ok(None) };
+        let listed = self.store.dropped(workspace, endpoint, Seek::After(last.seq.saturating_sub(1)), 1).await?.pop();
+        Ok(listed.filter(|listed| listed.seq == last.seq && listed.event.at_ms > event.at_ms))
+    }
+
+    /// Makes the records those of such an event, unless it is only a copy.
+    pub(crate) async fn turn_to_later_drop(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        records: &mut StoredRecords,
+    ) -> Result<(), Problem> {
+        if let Some(later) = self.later_drop(workspace, endpoint, records.located.as_ref()).await?
+            && !later.event.resend
+        {
+            records.first_seq = later.seq;
+            records.located = Some(LocatedEvent { event: later.event, place: None });
+        }
+        Ok(())
     }
 
     /// Completes some attempts of an event, newest first, with what else the store has. The log lacks rows up to

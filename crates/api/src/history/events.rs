@@ -14,7 +14,7 @@ use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::EventState;
-use recadero_core::store::journal::{ArchivedResend, as_resent};
+use recadero_core::store::journal::ArchivedResend;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Endpoint, ResendFrom};
@@ -232,11 +232,8 @@ impl Service {
 
     /// Returns an event with its payload, or the error `not_found`.
     pub async fn payload(&self, at: &EventPath) -> Result<QueuedEvent, Problem> {
-        let mut event = self.store.payload(&at.workspace, &at.endpoint, &at.event).await?;
-        if let (None, Some(archive)) = (&event, self.archive()) {
-            event = archive.event(&at.workspace, &at.endpoint, &at.event).await?.event.map(as_resent);
-        }
-        event.ok_or_else(Problem::no_event)
+        let record = self.event_record(&at.workspace, &at.endpoint, &at.event).await?;
+        record.and_then(|record| record.located).map(|located| located.event).ok_or_else(Problem::no_event)
     }
 
     /// Returns at most `limit` finished events whose payloads are kept, newest first.
@@ -280,7 +277,12 @@ impl Service {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<bool, Problem> {
-        for from in [ResendFrom::Kept, ResendFrom::Dropped] {
+        let located = self.locate_event(workspace, endpoint, event).await?;
+        let sources = match self.later_drop(workspace, endpoint, located.as_ref()).await? {
+            Some(_) => [ResendFrom::Dropped, ResendFrom::Kept],
+            None => [ResendFrom::Kept, ResendFrom::Dropped],
+        };
+        for from in sources {
             if self.store.resend(workspace, endpoint, from, std::slice::from_ref(event)).await?.done == [true] {
                 return Ok(true);
             }

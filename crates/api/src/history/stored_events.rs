@@ -221,6 +221,7 @@ impl Service {
             records.missing_until_ms = log.missing_until_ms;
             records.add_waiting(&waiting);
             if wanted.event.as_ref() == Some(id) {
+                self.turn_to_later_drop(workspace, &endpoint.id, records).await?;
                 self.complete_records(workspace, &endpoint.id, id, records).await?;
             }
         }

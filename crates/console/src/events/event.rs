@@ -170,7 +170,10 @@ async fn event(
         copy_state: if state == Some(EventState::Delivered) { wait.map(|wait| wait.badge(texts)) } else { None },
         is_incomplete,
         // An event that is in the queue is sent anyway, and one that was skipped would be skipped again.
-        can_resend: may_act && stored.is_some() && wait.is_none() && !matches!(state, Some(EventState::Skipped(_))),
+        can_resend: may_act
+            && stored.is_some()
+            && wait.is_none()
+            && !matches!(state, Some(EventState::Waiting | EventState::Skipped(_))),
         can_retry: may_act && (wait == Some(Wait::Retry) || is_first && endpoint.is_in_pause(service.now_ms())),
         can_skip: may_act && (wait == Some(Wait::Retry) || wait == Some(Wait::Held) && holds_events(&endpoint)),
         skip_label: skip_label(texts, &endpoint),

@@ -64,6 +64,9 @@ impl Service {
         } else if includes_delivered(&filter) {
             // The store dates a resent event by its latest copy, so the archive knows better which events a period has.
             archived.is_estimate || archived.events > 0 && older == 0 && archived.gaps.is_empty()
+        } else if archived.events > 0 && !archived.is_estimate && older == 0 && archived.gaps.is_empty() {
+            // The dropped list can have copies of delivered events, even in place of events that it has lost.
+            archived.events < recent || self.store.loss(&at.workspace, &at.endpoint).await?.is_some()
         } else {
             archived.is_estimate
                 && (stored.events == 0 || self.endpoint(&at.workspace, &at.endpoint).await?.dropped.gone > 0)
