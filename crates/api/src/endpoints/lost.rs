@@ -26,8 +26,8 @@ impl Service {
         let Some(loss) = loss.filter(|loss| loss.is_recent(self.now_ms())) else { return Ok(None) };
         let since_ms = if loss.includes_copies() { endpoint.config.created_ms } else { loss.since_ms };
         let retention = self.store.workspace(workspace).await?.unwrap_or_default().retention;
-        let is_archived =
-            loss.may_be_archived(self.store.archive_since_ms(), retention.archived_for(&self.policy), self.now_ms());
+        let began_ms = self.store.journal().and_then(|journal| journal.archive_since_ms());
+        let is_archived = loss.may_be_archived(began_ms, retention.archived_for(&self.policy), self.now_ms());
         Ok(Some(Lost { loss, is_archived, since_ms }))
     }
 }

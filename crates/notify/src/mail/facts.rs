@@ -68,8 +68,8 @@ impl Lost {
         {
             let is_current = loss.is_of_last_outage(endpoint.enable_epoch) && loss.is_recent(notice.at_ms);
             if is_current || notice.at_ms <= loss.last_ms {
-                let is_archived =
-                    loss.may_be_archived(store.archive_since_ms(), facts.archived_for(policy), notice.at_ms);
+                let began_ms = store.journal().and_then(|journal| journal.archive_since_ms());
+                let is_archived = loss.may_be_archived(began_ms, facts.archived_for(policy), notice.at_ms);
                 return Ok(Self { events: loss.events, includes_copies: loss.includes_copies(), is_archived });
             }
         }
