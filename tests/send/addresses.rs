@@ -331,3 +331,16 @@ async fn a_410_of_an_alternative_is_an_ordinary_failure() {
     assert_failed(&attempt(&sender, &url, "good", 1).await, FailureReason::Protocol, "answered 410");
     assert_eq!(status(&attempt(&sender, &url, "good", 2).await), Some(200));
 }
+
+#[tokio::test]
+async fn a_second_410_in_a_row_is_believed() {
+    let gone = Receiver::start(answering("HTTP/1.1 410 Gone\r\ncontent-length: 0\r\n\r\n")).await;
+    let port = gone.address.port();
+    let retiring = TcpListener::bind(("127.0.0.2", port)).await.unwrap();
+    let sender = setup(&["127.0.0.2", "127.0.0.1"]).sender();
+    let url = format!("http://a.example:{port}");
+    let (first, ()) = tokio::join!(post(&sender, &url), async move { drop(retiring.accept().await) });
+    assert_eq!(status(&first), None);
+    assert_failed(&post(&sender, &url).await, FailureReason::Protocol, "answered 410");
+    assert_eq!(status(&post(&sender, &url).await), Some(410));
+}

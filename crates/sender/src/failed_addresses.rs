@@ -54,6 +54,7 @@ struct FailedAddress {
     /// In monotonic time.
     failed_at: Duration,
     penalty: u32,
+    status: Option<u16>,
     is_refusal: bool,
     /// Whether a request came here while the address was avoided, because other URLs keep connections to it.
     is_in_pool: bool,
@@ -96,16 +97,18 @@ impl FailedAddresses {
         let known = urls.failures.peek(&target);
         let home = known.map_or_else(|| urls.homes.peek(&target).copied(), |failures| failures.home);
         let is_home = home == Some(address);
-        let is_first_request = home.is_none() && known.is_none();
-        let may_concern_request = matches!(status, Some(400..=499)) && !matches!(status, Some(403 | 404 | 421));
-        if is_home && may_concern_request {
-            return false;
-        }
-        let may_be_home = is_home || is_first_request && may_concern_request;
-        let is_refusal = !may_be_home && status.is_some_and(|status| status < 500);
+        let is_refusal = match status {
+            None | Some(500..) => false,
+            Some(..400 | 403 | 404 | 421) => !is_home,
+            // At home, any other 4xx concerns the request.
+            Some(_) if is_home => return false,
+            Some(401 | 405 | 410) => true,
+            // Without a known delivery, this may be the right server, which rejects one event.
+            Some(_) => home.is_some(),
+        };
         let failures =
             urls.failures.get_or_insert_mut(target, || Failures { home, addresses: Vec::new(), must_go_home: false });
-        failures.add(address, is_refusal, now);
+        failures.add(address, status, is_refusal, now);
         true
     }
 
@@ -126,9 +129,10 @@ impl Failures {
         Self { must_go_home: number > 1 && number % 2 == 1, ..self }
     }
 
-    /// Whether a request has gone to this address only because another one had an error.
+    /// Whether a request has gone to this address because the previous one failed at another, with anything but 410.
     pub fn is_alternative(&self, address: IpAddr) -> bool {
-        self.home != Some(address) && self.addresses.iter().any(|it| it.address != address && !it.is_refusal)
+        let follows_other = |last: &FailedAddress| last.address != address && last.status != Some(410);
+        self.home != Some(address) && self.addresses.last().is_some_and(follows_other)
     }
 
     /// Puts a host's addresses into the order in which they are dialled.
@@ -156,9 +160,9 @@ impl Failures {
         self.addresses.iter().find(|failed| !failed.is_refusal).map(|failed| failed.address)
     }
 
-    fn add(&mut self, address: IpAddr, is_refusal: bool, now: Duration) {
+    fn add(&mut self, address: IpAddr, status: Option<u16>, is_refusal: bool, now: Duration) {
         let penalty = if is_refusal { REFUSAL_PENALTY } else { ERROR_PENALTY };
-        let mut failed = FailedAddress { address, failed_at: now, penalty, is_refusal, is_in_pool: false };
+        let mut failed = FailedAddress { address, failed_at: now, penalty, status, is_refusal, is_in_pool: false };
         let has_used_pool = !self.needs_new_connection();
         if let Some(index) = self.index_of(address) {
             let earlier = self.addresses.remove(index);
@@ -220,7 +224,7 @@ mod tests {
 
     #[test]
     fn an_alternative_that_refuses_us_misses_only_its_next_chance() {
-        for status in [204, 301, 400, 401, 403, 404] {
+        for status in [204, 301, 401, 403, 404, 410] {
             assert_eq!(addresses(2, &[200, 502, status, 502, 502, 200, 200]), [1, 1, 2, 1, 1, 2, 2]);
             assert_eq!(addresses(2, &[502, status, 502, 502, 200, 200]), [1, 2, 1, 1, 2, 2]);
         }
@@ -230,6 +234,8 @@ mod tests {
     fn the_refusal_of_an_event_moves_no_request() {
         assert_eq!(addresses(4, &[200, 422, 422, 401, 200]), [1; 5]);
         assert_eq!(addresses(2, &[502, 200, 429, 422, 200]), [1, 2, 2, 2, 2]);
+        assert_eq!(addresses(2, &[429, 403, 429, 200]), [1, 2, 1, 1]);
+        assert_eq!(addresses(3, &[400, 503, 503, 400, 503, 503, 200]), [1, 2, 3, 1, 2, 3, 1]);
     }
 
     #[test]
