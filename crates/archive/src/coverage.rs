@@ -39,6 +39,8 @@ pub struct Spans {
 pub struct Hole {
     pub positions: Range<u64>,
     pub period: Gap,
+    /// Whether an operator has given it up, by creating a [stand-in](File::is_stand_in).
+    pub is_accepted: bool,
 }
 
 /// What a partition lacks at one moment.
@@ -157,6 +159,7 @@ impl Archive {
         }
         let end_of_files = files.iter().map(|file| file.label.span().end).max().unwrap_or(0);
         let expected = 1..end_of_files.max(status.filed_position() + 1);
+        let stand_ins: Vec<_> = files.iter().filter(|file| file.is_stand_in()).map(|file| file.label.span()).collect();
         let lost = |spans: &[Range<u64>]| {
             let mut lost = Vec::new();
             for positions in holes(spans, expected.clone()) {
@@ -169,7 +172,8 @@ impl Archive {
                 let is_in_journal =
                     positions.start > status.filed_position() && period.until_ms >= status.archived_until_ms();
                 if period.since_ms <= period.until_ms && !is_in_journal {
-                    lost.push(Hole { positions, period });
+                    let is_accepted = uncovered(&stand_ins, positions.clone()).is_empty();
+                    lost.push(Hole { positions, period, is_accepted });
                 }
             }
             lost
@@ -200,7 +204,7 @@ impl Archive {
 
     /// Tells the operator of each hole, and of the name of an empty copy of notes that would stand in for its files.
     pub(crate) fn report_holes(&self, status: &JournalStatus, coverage: &Coverage) {
-        for Hole { positions, period } in &coverage.lost_notes {
+        for Hole { positions, period, .. } in coverage.lost_records.iter().filter(|hole| !hole.is_accepted) {
             let label = Label::new(positions.start..=positions.end - 1, period.since_ms, period.until_ms);
             let stand_in = format!("{}/{}", self.folder(status.partition), label.name_of_copy());
             self.report(ArchiveWork::Read, &Error::Hole { period: *period, stand_in });

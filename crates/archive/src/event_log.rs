@@ -98,8 +98,10 @@ async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
     let mut end_ms = view.tail.until_ms;
     // Another process probably has the newest files, so the follower waits in front of them.
     let missing_end = view.coverage.missing_end.as_ref();
-    let awaited =
-        missing_end.filter(|hole| from.position < hole.positions.end - 1 && period.start <= hole.period.until_ms);
+    let awaited = missing_end.filter(|hole| {
+        let since_ms = if view.hidden_until_ms >= hole.period.since_ms { 0 } else { hole.period.since_ms };
+        from.position < hole.positions.end - 1 && Gap { since_ms, ..hole.period }.touches(&period)
+    });
     if let Some(hole) = awaited {
         end = hole.positions.start - 1;
         end_ms = hole.period.since_ms - 1;
@@ -226,7 +228,7 @@ pub async fn event(view: View<'_>, id: &EventId) -> Result<Option<LoggedEvent>> 
     {
         return Ok(with_deliveries(&view, vec![(position_of(&key), entry.event()?)], Breadth::All).await?.pop());
     }
-    if view.passed_over.has_any() {
+    if view.awaits_records_since(0) {
         return Err(view.may_have_event());
     }
     Ok(None)

@@ -144,7 +144,7 @@ impl File {
         self.path.as_ref().ends_with(EXTENSION_OF_COPY)
     }
 
-    /// Whether it only says that a lost file had no notes. Operators create such files, so their content is never read.
+    /// Whether an operator has created it to accept the loss of its positions. It is never read or merged.
     pub fn is_stand_in(&self) -> bool {
         self.is_copy() && !self.label.has_notes
     }

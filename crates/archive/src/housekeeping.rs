@@ -148,7 +148,7 @@ impl Archive {
             self.delete(file).await?;
         }
         self.delete_abandoned(partition).await?;
-        files.retain(|file| self.damaged.error_of(&file.path).is_none());
+        files.retain(|file| !file.is_stand_in() && self.damaged.error_of(&file.path).is_none());
         if overlapping(&files).len() < files.len() {
             // If the last merge could not delete its files, each further one would only add a copy.
             self.try_deleting(partition).await?;

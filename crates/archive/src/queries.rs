@@ -154,12 +154,14 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     keys.extend(queued.pop());
     let mut entries = view.scan_for(&keys).await?;
     let mut found = ArchivedEvent { erased_ms: view.erased_ms, ..ArchivedEvent::default() };
+    let mut received_ms = 0;
     for key in &keys {
         let Some(entry) = entries.get(key).await? else { continue };
         let Some(entry) = view.privacy.apply(entry)? else { continue };
         if Kind::of(key) == Kind::Attempt {
             found.attempts.push(entry.attempt()?);
         } else {
+            received_ms = entry.received_ms()?.unwrap_or(entry.at_ms);
             let delivery = states(&view, &[Queued::of(&entry, id.clone())]).await?.pop();
             found.state = delivery.and_then(|delivery| delivery.state).map(|(state, _)| state);
             found.event_type = Some(entry.event()?.event_type);
@@ -167,10 +169,10 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
             found.event = view.payload(&entry, &mut payloads).await?;
         }
     }
-    if found.event.is_none() && view.passed_over.has_any() {
+    if found.event.is_none() && view.awaits_records_since(received_ms) {
         return Err(view.may_have_event());
     }
-    found.is_incomplete = found.event.as_ref().is_some_and(|event| view.passed_over.has_any_since(event.at_ms));
+    found.is_incomplete = view.passed_over.has_any_since(received_ms);
     Ok(found)
 }
 
@@ -191,5 +193,13 @@ async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize
         let decided = per_number(earlier.into_iter().chain([record]).collect());
         events.extend(decided.into_iter().filter(|event| event.state != EventState::Waiting));
     }
-    Ok((events, view.passed_over.has_any()))
+    // A number without an end may have it in a gap. The event that follows it can have ended earlier, in another lane.
+    let unbroken =
+        events.iter().zip(after.saturating_add(1)..=u64::MAX).take_while(|(event, seq)| event.seq == *seq).count();
+    let mut is_incomplete = view.passed_over.has_any();
+    if unbroken < events.len() {
+        let since_ms = events[..unbroken].iter().map(|event| event.at_ms).min().unwrap_or(view.kept_since_ms());
+        is_incomplete |= !view.completeness(&(since_ms..u64::MAX)).await?.gaps.is_empty();
+    }
+    Ok((events, is_incomplete))
 }

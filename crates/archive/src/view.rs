@@ -232,6 +232,13 @@ impl<'a> View<'a> {
         Bounds { keys, period: since_ms.max(self.hidden_until_ms + 1)..period.end }
     }
 
+    /// Whether a read has skipped records from this time on that may yet become readable. An accepted loss is final.
+    pub fn awaits_records_since(&self, at_ms: u64) -> bool {
+        let is_accepted =
+            |gap: &Gap| self.coverage.lost_records.iter().any(|hole| hole.is_accepted && hole.period == *gap);
+        self.passed_over.gaps().iter().any(|gap| gap.until_ms >= at_ms && !is_accepted(gap))
+    }
+
     /// The error for an event that was not found while something was passed over.
     pub fn may_have_event(&self) -> Error {
         let part = if self.tail.is_cut_short() {

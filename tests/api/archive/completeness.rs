@@ -93,6 +93,8 @@ async fn a_lost_file_hides_what_its_erasures_may_cover_until_the_operator_accept
         let page = it.get(EVENTS).await.body;
         assert_eq!(ids(page["data"].as_array().unwrap()), ["h3-0", "h1-0"]);
         assert!(page["gaps"].is_array(), "{page}");
+        let unknown = it.get(&format!("{EVENTS}/h2-0")).await.problem();
+        assert!(unknown.starts_with("404 ") && unknown.contains("gaps"), "{unknown}");
         it.after(DAY).await.keep_house().await;
         assert_eq!(it.failures(), [""; 0]);
     }
@@ -166,4 +168,24 @@ async fn the_cursor_of_another_workspace_is_refused() {
     follower.catch_up(&it).await;
     let refused = it.get(&format!("/v1/workspaces/other/events?order=asc&cursor={}", follower.cursor)).await;
     assert!(refused.problem().starts_with("422 invalid_query "), "{refused:?}");
+}
+
+#[tokio::test]
+async fn an_event_without_a_payload_is_served_although_an_earlier_file_is_missing() {
+    let (it, endpoint) = with_four_files(StoreKind::Memory).await;
+    it.delete_object(&it.objects().await[1].0).await;
+    it.put("/v1/workspaces/acme", r#"{"plan": "advanced", "keep_payloads": false}"#).await;
+    let event = it.after(8 * DAY).await.get(&format!("{endpoint}/events/h3-0")).await;
+    assert_eq!((event.status, &event.body["incomplete"]), (200, &Value::Null), "{event:?}");
+}
+
+#[tokio::test]
+async fn a_sequence_that_lacks_a_number_in_a_gap_is_incomplete() {
+    let (it, endpoint) = with_four_files(StoreKind::Memory).await;
+    it.deliver_new(&endpoint, names("lost", 0..1)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.after(HOUR).await.deliver_new(&endpoint, names("later", 0..1)).await;
+    it.after(8 * DAY).await;
+    assert_eq!(it.get(&format!("{endpoint}/sequence")).await.body["incomplete"], true);
+    assert_eq!(it.get(&format!("{endpoint}/sequence?limit=2")).await.body["incomplete"], Value::Null);
 }
