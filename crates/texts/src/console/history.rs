@@ -272,6 +272,10 @@ texts! {
             en: format!("You find the skipped event in Dropped, and can resend it within {retention}."),
             es: format!("Encontrarás el evento omitido en Descartados y podrás reenviarlo durante {retention}."),
         }
+        skip_without_room {
+            en: "Dropped is full, so you may not be able to resend the skipped event from there.",
+            es: "La lista de Descartados está llena, así que quizá no puedas reenviar desde allí el evento omitido.",
+        }
         skipped_and_enabled { en: "Event skipped. Webhook enabled.", es: "Evento omitido. Webhook habilitado." }
         was_skipped {
             en: "Event skipped. Later events are being sent.",

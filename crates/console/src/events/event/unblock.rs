@@ -47,9 +47,16 @@ async fn ask_skip(page: Page, at: EventPath, State(service): State<Arc<Service>>
         Some(_) if enables => texts.skip_enables,
         Some(_) => texts.skip_sends_nothing,
     };
+    let limits = &service.policy.limits;
+    // A full list deletes the event with the lowest number, which can be this one.
+    let afterwards = if endpoint.dropped.events >= limits.dropped_events {
+        texts.skip_without_room.to_owned()
+    } else {
+        (texts.skip_effect)(&duration(limits.dropped_retention))
+    };
     let question = Question {
         title: (texts.skip_question)(at.event.as_str()),
-        effects: vec![later_events.to_owned(), (texts.skip_effect)(&duration(service.policy.limits.dropped_retention))],
+        effects: vec![later_events.to_owned(), afterwards],
         fields: if enables { vec![("enable", "true".to_owned())] } else { Vec::new() },
         button: skip_label(page.texts, &endpoint).to_owned(),
         action: format!("{}/skip", event_path(&at)),
