@@ -99,7 +99,7 @@ impl FailedAddresses {
         let is_home = home == Some(address);
         let is_refusal = match status {
             None | Some(500..) => false,
-            Some(..400 | 403 | 404 | 421) => !is_home,
+            Some(..=399 | 403 | 404 | 421) => !is_home,
             // At home, any other 4xx concerns the request.
             Some(_) if is_home => return false,
             Some(401 | 405 | 410) => true,
