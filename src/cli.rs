@@ -109,11 +109,19 @@ fn command_line() -> clap::Command {
     command.help_template(template).after_help(EXAMPLES)
 }
 
+/// Like [`main`], but first cleans the variables of libraries, which can start the program again. Another program would
+/// repeat all that it did before this call, and for ever if it sets such a variable itself.
+#[doc(hidden)]
+pub fn main_of_binary() -> ExitCode {
+    // The command may not need the variable. If it does, it checks the value.
+    if let Err(error) = environment::clean() {
+        eprintln!("warning: {error}");
+    }
+    main()
+}
+
 /// Parses the command line and runs the command.
 pub fn main() -> ExitCode {
-    if let Err(error) = environment::clean() {
-        return exit_code(Err(error.into()));
-    }
     install_crypto();
     let cli = Cli::from_arg_matches(&command_line().get_matches()).unwrap_or_else(|error| error.exit());
     exit_code(match cli.command {

@@ -32,7 +32,12 @@ pub fn clean() -> Result<(), ConfigError> {
             "is empty, or has spaces or quotation marks around it, and cannot be cleaned: {error}; correct it"
         ),
     };
-    let mut command = Command::new(env::current_exe().map_err(failed)?);
+    let program = env::current_exe().map_err(failed)?;
+    // After `ld-linux.so.2 recadero`, the system names the loader as the program.
+    if program.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"ld-")) {
+        return Err(failed(std::io::Error::other("the program was started through a loader")));
+    }
+    let mut command = Command::new(program);
     let mut arguments = env::args_os();
     command.arg0(arguments.next().unwrap_or_default()).args(arguments);
     for (name, value) in &changes {

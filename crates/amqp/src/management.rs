@@ -50,8 +50,9 @@ impl<'a> Management<'a> {
             Ok(response) if response.status().is_success() => response,
             Ok(response) => return Err(format!("{base} responded with HTTP {}", response.status().as_u16())),
             Err(error) => {
+                let variable = if self.url.is_encrypted() { "RECADERO_AMQP_CA_FILE" } else { "SSL_CERT_FILE" };
                 // Only the debug form has the cause.
-                let advice = recadero_core::tls::advice(&format!("{error:?}"), "RECADERO_AMQP_CA_FILE");
+                let advice = recadero_core::tls::advice(&format!("{error:?}"), variable);
                 let advice = advice.map(|advice| format!(": {advice}")).unwrap_or_default();
                 return Err(format!("cannot reach RabbitMQ's management API at {base}{advice}"));
             }

@@ -34,6 +34,11 @@ impl Forwarder {
     pub fn new(url: Url, skip_verify: bool) -> anyhow::Result<Self> {
         let builder =
             if skip_verify { recadero_http::client(TIMEOUT, Trust::Anyone)? } else { http_client(&url, TIMEOUT)? };
+        // A receiver at a breakpoint answers no ping of HTTP/2. Without pings, a connection that is kept could be dead.
+        let builder = match url.scheme() {
+            "https" => builder.http2_keep_alive_interval(None).pool_max_idle_per_host(0),
+            _ => builder,
+        };
         let http = builder.no_proxy().redirect(Policy::none()).build()?;
         Ok(Self { http, url })
     }

@@ -1,5 +1,7 @@
 //! `recadero listen --forward` on a laptop: dead connections, restarts and self-signed certificates.
 
+use std::time::Duration;
+
 use axum::http::{StatusCode, Uri};
 use serde_json::json;
 use tokio::io::copy_bidirectional;
@@ -186,4 +188,20 @@ async fn only_the_chosen_types_are_forwarded_and_localhost_needs_no_scheme() {
     }
     assert_eq!(followed.wait_for(2, TIMEOUT).await[0].path, "/x");
     assert_eq!([ids(&followed), ids(&posted)], [["e1", "e3"]; 2]);
+}
+
+#[tokio::test]
+async fn a_receiver_at_a_breakpoint_is_not_cut_off_for_missing_a_ping() {
+    let (dev, ca) = (start_empty(&PRESET, &[]).await, Ca::new());
+    let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (url, _forget) =
+        relay(ca.issue("127.0.0.1").acceptor(&[b"h2"]), &socket.local_addr().unwrap().to_string()).await;
+    let listener = follow(&dev.http(), &["--forward", &url], &[("SSL_CERT_FILE", &ca.path())]).await;
+    publish(&dev, "acme", "e1").await;
+    until_printed(&listener, "has not answered").await;
+    // With the 5 s before that warning, this outlasts a ping and its timeout.
+    tokio::time::sleep(Duration::from_secs(13)).await;
+    tokio::spawn(axum::serve(socket, axum::Router::new().fallback(async || StatusCode::OK)).into_future());
+    until_printed(&listener, "e1  order.paid").await;
+    assert!(listener.log().contains("answered 200"), "{}", listener.log());
 }

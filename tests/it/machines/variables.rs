@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use clap::Args;
 use recadero::config::ServeOptions;
@@ -11,7 +12,7 @@ use super::{NO_ROOTS, PRESET, borrowed};
 use crate::dev::start_empty;
 use crate::rig::ca::Ca;
 use crate::rig::ports::Port;
-use crate::rig::recadero::{ADMIN_TOKEN, HTTP, Process, run};
+use crate::rig::recadero::{ADMIN_TOKEN, HTTP, PROGRAM, Process, run};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::{TIMEOUT, until};
 use crate::service::Service;
@@ -217,4 +218,26 @@ async fn the_storage_and_the_collector_get_cleaned_values_without_ca_certificate
     assert!(signature.contains("Credential=id/") && signature.contains("/eu-west-1/s3/"), "{signature}");
     let export = &collector.wait_for(1, TIMEOUT).await[0];
     assert_eq!([export.header("x-first"), export.header("x-last")], [Some("1"), Some("2")]);
+}
+
+/// This test runs itself as that program.
+#[test]
+fn a_program_that_calls_the_library_is_not_started_again() {
+    if std::env::var_os("CALLS_THE_LIBRARY").is_some() {
+        println!("its own work");
+        let _ = recadero::command::main();
+        return;
+    }
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["a_program_that_calls_the_library_is_not_started_again", "--nocapture"]);
+    let output = command.envs([("CALLS_THE_LIBRARY", "1"), ("AWS_PAGER", "")]).output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&output.stdout).matches("its own work").count(), 1, "{output:?}");
+}
+
+#[cfg_attr(not(all(target_arch = "x86_64", target_env = "gnu")), ignore = "needs the loader of glibc for x86-64")]
+#[test]
+fn a_variable_that_cannot_be_cleaned_does_not_stop_the_command() {
+    let mut command = Command::new("/lib64/ld-linux-x86-64.so.2");
+    let output = command.arg(&*PROGRAM).arg("--version").env_clear().env("AWS_PAGER", "").output().unwrap();
+    assert!(output.stdout.starts_with(b"recadero ") && output.stderr.starts_with(b"warning: AWS_PAGER"), "{output:?}");
 }
