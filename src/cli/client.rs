@@ -254,8 +254,14 @@ impl Record {
 
     /// Adds a field with a text.
     #[must_use]
-    pub fn with(mut self, name: &str, text: &str) -> Self {
-        self.0.insert(name.to_owned(), serde_json::value::to_raw_value(text).expect("a text is valid JSON"));
+    pub fn with(self, name: &str, text: &str) -> Self {
+        self.with_value(name, &Value::from(text))
+    }
+
+    /// Adds or replaces a field.
+    #[must_use]
+    pub fn with_value(mut self, name: &str, value: &Value) -> Self {
+        self.0.insert(name.to_owned(), serde_json::value::to_raw_value(value).expect("a value is valid JSON"));
         self
     }
 

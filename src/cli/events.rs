@@ -254,6 +254,7 @@ async fn show(target: &Target) -> anyhow::Result<()> {
         eprintln!("warning: a part of the archive cannot be read, so deliveries and attempts may be missing");
     }
     if target.json {
+        let event = if target.endpoint.is_some() { event } else { with_endpoint_facts(target, &client, event).await };
         return output::print(&output::json_lines([&event]));
     }
     let mut head = output::fields([
@@ -281,6 +282,23 @@ async fn show(target: &Target) -> anyhow::Result<()> {
         None => "the payload needs the scope payloads:read".to_owned(),
     };
     output::print(&format!("{head}\n{history}\n{payload}\n"))
+}
+
+/// Adds the URL and the status of its endpoint to each delivery. What cannot be read is null.
+async fn with_endpoint_facts(target: &Target, client: &Client, event: Record) -> Record {
+    let extend = async |mut delivery: Value| {
+        let endpoint = EndpointId::trusted(text(&delivery["endpoint"]));
+        let facts = target.endpoint_facts(client, &endpoint).await.unwrap_or_else(|error| {
+            eprintln!("warning: the URL and the status of {endpoint} are missing: {error}");
+            EndpointFacts::default()
+        });
+        for (name, fact) in [("url", facts.url), ("endpoint_status", facts.status)] {
+            delivery[name] = if fact.is_empty() { Value::Null } else { Value::String(fact) };
+        }
+        delivery
+    };
+    let extended: Vec<_> = stream::iter(deliveries(&event)).map(extend).buffered(ENDPOINTS_AT_ONCE).collect().await;
+    event.with_value("deliveries", &Value::Array(extended))
 }
 
 async fn table_of_deliveries(target: &Target, client: &Client, event: &Record) -> anyhow::Result<String> {

@@ -242,6 +242,10 @@ async fn a_held_event_is_shown_with_its_endpoints_and_skipped() {
         assert!(shown.lines().any(|line| words.iter().all(|word| line.contains(word))), "{shown}");
     }
     assert!(printed(&dev, &format!("events show --workspace acme bad --endpoint {picky}")).await.contains(&url));
+    let shown = objects(&dev, "events show --workspace acme bad").await;
+    let deliveries = shown[0]["deliveries"].as_array().unwrap();
+    assert!(deliveries.iter().any(|it| it["url"] == url.as_str() && it["state"] == "waiting"), "{shown:?}");
+    assert!(deliveries.iter().any(|it| it["url"].is_null() && it["endpoint_status"] == "deleted"), "{shown:?}");
 
     let skipped = printed(&dev, "events skip --workspace acme bad").await;
     assert!(skipped.contains(&format!("{picky}: skipped\n")) && skipped.contains("endpoints enable"), "{skipped}");

@@ -92,7 +92,7 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     {
         eprintln!("warning: the endpoint is {}, so the replay waits until it is enabled", endpoint.text("status"));
     }
-    let advice = advice(&replay);
+    let advice = advice(&replay, &options.selection);
     if options.wait {
         replay = wait(&client, &path, replay).await?;
     }
@@ -121,18 +121,28 @@ pub fn describe(replay: &Record) -> String {
     }
 }
 
-/// What to type, if the service says that the archive reaches further back.
-fn advice(replay: &Record) -> Option<String> {
+/// What to type, if the service says that the archive reaches further back, or not far enough.
+fn advice(replay: &Record, selection: &Selection) -> Option<String> {
     replay.raw("archive_since")?;
+    let since = replay.text("archive_since");
+    let until = match (selection.until, flags::time(&since)) {
+        (Some(until_ms), Ok(since_ms)) if until_ms < since_ms => rfc3339(until_ms),
+        _ => since.clone(),
+    };
+    if selection.archive {
+        let older = replay.raw("older_matched")?;
+        return Some(format!(
+            "the archive lacks the oldest events ({older}); to send them, replay without --archive and with --until {until}"
+        ));
+    }
     let fact = match replay.raw("archive_matched") {
         Some(matched) => format!("the archive has more of these events ({matched})"),
         None => "this has only the latest events, and the archive may have more".to_owned(),
     };
-    let since = replay.text("archive_since");
     Some(match replay.raw("older_matched") {
         Some(older) => {
             format!(
-                "{fact}, but lacks the oldest ({older}); replay with --until {since}, then with --archive --since {since}"
+                "{fact}, but lacks the oldest ({older}); replay with --until {until}, then with --archive --since {since}"
             )
         }
         None => format!("{fact}; to send all, use --archive --since {since}"),

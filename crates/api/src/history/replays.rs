@@ -107,7 +107,8 @@ pub struct ReplayView {
     /// final when the replay is done.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     gaps: Vec<GapView>,
-    /// Present if the request has no `archive`, and the archive reaches further back. Use it as `filter.since`.
+    /// Present if the request has no `archive`, and the archive reaches further back. Use it as `filter.since`. With
+    /// `archive`, it is present only together with `older_matched`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     archive_since: Option<String>,
@@ -129,7 +130,7 @@ impl ReplayView {
     fn with_advice(self, further_back: Option<FurtherBack>) -> Self {
         let Some(FurtherBack { since_ms, events, older }) = further_back else { return self };
         let note = if older > 0 {
-            "the archive has further events, but lacks the oldest; replay until `archive_since` without `archive`, and from \
+            "the archive lacks the oldest of these events; replay until `archive_since` without `archive`, and from \
              then on with it"
         } else {
             "this replay has only the latest events, and the archive can reach further back; to use it, set `archive` to \

@@ -91,7 +91,7 @@ async fn replay(
     };
     filter.until_ms = Some(filter.period().end.min(counted_until_ms));
     if form.get("confirmed").is_empty() {
-        let plan = service.plan_replay(&at, filter).await?;
+        let plan = service.propose_replay(&at, filter).await?;
         let page = page.in_workspace(&service, &at.workspace).await?;
         return Ok(ask(page, &at, &endpoint, &selection, &plan, form.get("list")));
     }
@@ -171,6 +171,9 @@ fn warning(texts: &Texts, plan: &ReplayPlan) -> Option<String> {
     let mut sentences = Vec::new();
     if plan.is_estimate {
         sentences.push(texts.replay.estimated.to_owned());
+    }
+    if plan.may_grow {
+        sentences.push(texts.replay.may_grow.to_owned());
     }
     match plan.left_out {
         Some(LeftOut::Unreadable(_)) => sentences.push(texts.replay.only_recent.to_owned()),

@@ -410,6 +410,10 @@ texts! {
             en: format!("This leaves out {} from before {until}. Send the period until then separately.", En.events(events)),
             es: format!("Esto deja fuera {} de antes del {until}. Envía por separado el periodo anterior.", Es.events(events)),
         }
+        may_grow {
+            en: "The number can grow: waiting events may be included if they are delivered or dropped in the meantime.",
+            es: "La cifra puede aumentar: los eventos en espera pueden incluirse si se entregan o se descartan entretanto.",
+        }
         older_uncounted {
             en: "These are the recently dropped events. To look for older ones, press Send again when these have been sent.",
             es: "Estos son los eventos descartados recientemente. Para buscar otros más antiguos, pulsa Enviar de nuevo \

@@ -25,6 +25,8 @@ pub struct ReplayPlan {
     /// The times within the period of which events may be missing.
     pub gaps: Vec<Gap>,
     pub left_out: Option<LeftOut>,
+    /// Whether events of the period are waiting. They match as soon as they are delivered or dropped.
+    pub may_grow: bool,
 }
 
 /// Events that match and are not in a plan.
@@ -48,6 +50,22 @@ pub(super) struct FurtherBack {
 }
 
 impl Service {
+    /// Plans a replay that starts later. Its period ends before the oldest waiting event, unless that lowers the count.
+    pub async fn propose_replay(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
+        let oldest_ms = self.endpoint(&at.workspace, &at.endpoint).await?.oldest_ms.unwrap_or(u64::MAX);
+        let plan = self.plan_replay(at, filter.clone()).await?;
+        if oldest_ms >= filter.period().end || plan.events == 0 {
+            return Ok(plan);
+        }
+        if oldest_ms > plan.filter.period().start && !plan.is_estimate && plan.left_out.is_none() {
+            let shorter = self.plan_replay(at, ReplayFilter { until_ms: Some(oldest_ms), ..filter }).await?;
+            if shorter.events == plan.events {
+                return Ok(ReplayPlan { gaps: plan.gaps, ..shorter });
+            }
+        }
+        Ok(ReplayPlan { may_grow: true, ..plan })
+    }
+
     /// Plans a replay of the events that match a filter, wherever they are kept.
     pub async fn plan_replay(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
         let mut stored = self.plan_from(at, ReplayFilter { archive: false, ..filter.clone() }).await?;
@@ -81,14 +99,20 @@ impl Service {
         Ok(stored)
     }
 
-    /// Says whether the archive has, or may have, events that a replay from the store lacks.
+    /// Says whether the archive has, or may have, events that a replay from the store lacks, or the reverse.
     pub(super) async fn further_back(
         &self,
         at: &EndpointPath,
         filter: &ReplayFilter,
     ) -> Result<Option<FurtherBack>, Problem> {
-        if filter.archive || !self.has_archive() {
+        if filter.missed || !self.has_archive() {
             return Ok(None);
+        }
+        if filter.archive {
+            // The replay's own count reports an archive that cannot be read.
+            let Ok(Some(reach)) = self.archive_reach(&at.workspace).await else { return Ok(None) };
+            let older = self.count_older(at, filter, reach.since_ms).await?;
+            return Ok((older > 0).then_some(FurtherBack { since_ms: reach.since_ms, events: None, older }));
         }
         let (archived, since_ms) = match tokio::time::timeout(ADVICE_TIME_MAX, self.plan_from_archive(at, filter)).await
         {
@@ -142,7 +166,14 @@ impl Service {
     async fn plan_from(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
         let counted = self.count_replay(&at.workspace, &at.endpoint, &filter).await?;
         let gaps = self.gaps(&at.workspace, &filter).await?;
-        Ok(ReplayPlan { filter, events: counted.events, is_estimate: counted.is_partial, gaps, left_out: None })
+        Ok(ReplayPlan {
+            filter,
+            events: counted.events,
+            is_estimate: counted.is_partial,
+            gaps,
+            left_out: None,
+            may_grow: false,
+        })
     }
 }
 

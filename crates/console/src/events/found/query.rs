@@ -1,6 +1,7 @@
 //! What a search of a workspace's events looks for, and how far it has got. The URL of the page has it.
 
 use recadero_api::history::event_search::{EventSearch, Stage};
+use recadero_api::request::fields;
 use recadero_api::request::page::Params;
 use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::clock::rfc3339;
@@ -31,6 +32,10 @@ impl SearchQuery {
         let text = |name| params.get(name).unwrap_or_default();
         let time = |name| time_field::parse(name, text(name), text("offset"));
         let invalid = || problem::new(Code::InvalidQuery, ProblemReason::InvalidAddress);
+        // A pattern or a list would match no event, so it is refused as an unknown type.
+        if text("event_type").contains(['*', ',']) {
+            fields::known_event_type(&service.event_types, "event_type", text("event_type"))?;
+        }
         Ok(Self {
             text: text("query").to_owned(),
             event_type: params.event_type(&service.event_types).unwrap_or_default().to_owned(),
