@@ -301,9 +301,11 @@ impl Owner {
         let count = question.split(' ').find_map(|word| word.parse().ok());
         let sent = self.truth().requests.len() - before.requests.len();
         self.findings.expect(CONFIRMED_COUNT, count == Some(sent), || format!("{sent}: {question}"));
-        let dropped = self.endpoint().await["dropped"].take();
-        self.findings
-            .expect("sending all again empties the dropped list", dropped["events"] == 0, || dropped.to_string());
+        // Dropped copies of delivered events may stay.
+        let dropped = self.site.rows(&before.route("/dropped")).await;
+        let mut left = Vec::from_iter(dropped.iter().map(id_of));
+        left.retain(|id| before.accepted_as(id).is_none());
+        self.findings.expect("sending all again leaves no dropped event", left.is_empty(), || format!("{left:?}"));
     }
 
     async fn get_everything_back(&mut self) {
