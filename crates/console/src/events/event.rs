@@ -25,6 +25,7 @@ use self::event_state::{Badge, Wait, detailed_badge};
 use self::exchange::{AttemptDetails, Body};
 use self::place::QueuePlaceView;
 use self::unblock::{event_path, skip_label};
+use super::dropped::reason_name;
 use super::{contacts, workspace_event};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page, show};
@@ -63,6 +64,8 @@ struct EventPage {
     state: Badge,
     /// The state of a resent copy that waits, although the event was delivered.
     copy_state: Option<Badge>,
+    /// Why it was dropped.
+    reason: Option<Text>,
     is_incomplete: bool,
     can_resend: bool,
     can_retry: bool,
@@ -167,6 +170,7 @@ async fn event(
         received,
         is_test,
         state: badge,
+        reason: if let Some(EventState::Dropped(reason)) = state { Some(reason_name(texts, reason)) } else { None },
         copy_state: if state == Some(EventState::Delivered) { wait.map(|wait| wait.badge(texts)) } else { None },
         is_incomplete,
         // An event that is in the queue is sent anyway, and one that was skipped would be skipped again.

@@ -305,6 +305,7 @@ texts! {
             es: "La configuración del webhook ha cambiado desde este intento. No se muestran los encabezados \
                  personalizados ni las credenciales que tuviera entonces.",
         }
+        no_attempts { en: "No attempts are in the log.", es: "No hay intentos en el registro." }
         unknown_url { en: "(URL no longer stored)", es: "(la URL ya no se conserva)" }
         response { en: "Response", es: "Respuesta" }
         headers { en: "Headers", es: "Encabezados" }
