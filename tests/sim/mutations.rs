@@ -202,7 +202,7 @@ bugs! {
     conflict_unnoticed ConflictUnnoticed 9,
     wildcard_conditions_ignored WildcardConditionsIgnored 31,
     trims_unstored TrimsUnstored 600_000_000,
-    copy_not_recorded CopyNotRecorded 600_000_000,
+    copy_not_recorded CopyNotRecorded 600_000_006,
     held_logged_as_dropped HeldLoggedAsDropped 18,
     archived_twice ArchivedTwice 600_000_000,
     archives_after_deletion ArchivesAfterDeletion 600_000_002,
