@@ -112,6 +112,17 @@ impl FailedAddresses {
         true
     }
 
+    /// Whether the URL may still exist although this address has answered 410, because the previous request ended otherwise
+    /// at another. `failures` are those that were known when the request began.
+    pub fn doubts_gone(&self, target: &Target, failures: Option<&Failures>, address: IpAddr) -> bool {
+        let home = failures.map_or_else(|| self.lock().homes.peek(target).copied(), |failures| failures.home);
+        match failures.and_then(Failures::previous) {
+            _ if home == Some(address) => false,
+            Some(previous) => previous.address != address && previous.status != Some(410),
+            None => home.is_some(),
+        }
+    }
+
     /// Forgets the failures of a URL whose host has only one address left.
     pub fn forget(&self, target: &Target) {
         self.lock().failures.pop(target);
@@ -129,10 +140,9 @@ impl Failures {
         Self { must_go_home: number > 1 && number % 2 == 1, ..self }
     }
 
-    /// Whether a request has gone to this address because the previous one failed at another, with anything but 410.
-    pub fn is_alternative(&self, address: IpAddr) -> bool {
-        let follows_other = |last: &FailedAddress| last.address != address && last.status != Some(410);
-        self.home != Some(address) && self.addresses.last().is_some_and(follows_other)
+    /// The failure of the previous request, unless that one was delivered.
+    fn previous(&self) -> Option<&FailedAddress> {
+        self.addresses.last().filter(|last| last.penalty > 0)
     }
 
     /// Puts a host's addresses into the order in which they are dialled.
@@ -227,6 +237,21 @@ mod tests {
         for status in [204, 301, 401, 403, 404, 410] {
             assert_eq!(addresses(2, &[200, 502, status, 502, 502, 200, 200]), [1, 1, 2, 1, 1, 2, 2]);
             assert_eq!(addresses(2, &[502, status, 502, 502, 200, 200]), [1, 2, 1, 1, 2, 2]);
+        }
+    }
+
+    #[test]
+    fn a_first_410_is_doubted_on_a_connection_that_a_neighbour_has_opened_to_another_address() {
+        let known = FailedAddresses::default();
+        let target = (WorkspaceId::trusted("w"), Arc::new(Url::parse("https://a.example").unwrap()));
+        let [home, other] = [1, 2].map(|number| IpAddr::from([1, 1, 1, number]));
+        let doubts = |address| known.doubts_gone(&target, known.of(&target, Duration::ZERO).as_ref(), address);
+        assert!(!doubts(other));
+        for _ in 0..2 {
+            known.record_delivery(target.clone(), home);
+            assert!(doubts(other) && !doubts(home));
+            known.record_failure(target.clone(), other, Some(410), Duration::ZERO);
+            assert!(!doubts(other));
         }
     }
 

@@ -477,14 +477,14 @@ impl HttpSender {
             self.failed_addresses.record_delivery(target, address);
             return result;
         }
-        if self.failed_addresses.record_failure(target, address, status, self.clock.monotonic())
+        if self.failed_addresses.record_failure(target.clone(), address, status, self.clock.monotonic())
             && let Some(lifetime) = lifetime
         {
             lifetime.retire();
         }
         // The status 410 would disable the endpoint, and a retired server that is still in DNS may answer so.
-        if status == Some(410) && context.failures.get().is_some_and(|failures| failures.is_alternative(address)) {
-            let cause = "one address of the host has failed, and another one answered 410";
+        if status == Some(410) && self.failed_addresses.doubts_gone(&target, context.failures.get(), address) {
+            let cause = "one of the host's addresses answered 410, but another may still work";
             return RequestResult::Failed(FailureReason::Protocol, Remark::Other(cause.to_owned()));
         }
         result
