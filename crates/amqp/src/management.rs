@@ -50,7 +50,11 @@ impl<'a> Management<'a> {
             Ok(response) if response.status().is_success() => response,
             Ok(response) => return Err(format!("{base} responded with HTTP {}", response.status().as_u16())),
             Err(error) => {
-                let variable = if self.url.is_encrypted() { "RECADERO_AMQP_CA_FILE" } else { "SSL_CERT_FILE" };
+                let variable = if self.url.is_encrypted() {
+                    "RECADERO_AMQP_CA_FILE"
+                } else {
+                    "a copy of the system's CA file, and name that in SSL_CERT_FILE for doctor only"
+                };
                 // Only the debug form has the cause.
                 let advice = recadero_core::tls::advice(&format!("{error:?}"), variable);
                 let advice = advice.map(|advice| format!(": {advice}")).unwrap_or_default();
