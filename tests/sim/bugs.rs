@@ -693,7 +693,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::FollowerSkipsFiles,
         file: "crates/archive/src/event_log.rs",
-        correct: "position >= trimmed",
+        correct: "position >= status.filed_position()",
         wrong: "true",
     },
 ];
