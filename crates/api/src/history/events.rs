@@ -62,8 +62,8 @@ pub struct EventView {
     headers: Option<BTreeMap<String, String>>,
     /// The URL that this attempt was sent to. Null if there was no attempt, or the URL is no longer known.
     url: Option<String>,
-    /// Present and true if the endpoint has been changed since this attempt. `headers` then lacks the custom headers and
-    /// `authorization`, because they are not recorded.
+    /// Present and true if `headers` leaves out the endpoint's custom headers and `authorization`. They are not recorded,
+    /// and the endpoint has been changed since this attempt.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     settings_changed: bool,
     /// All attempts for the event in the log, newest first.
@@ -193,12 +193,13 @@ impl Service {
                 .collect()
         });
         let policy = config.policy_under(&self.policy);
+        let has_own_headers = !config.headers.is_empty() || config.auth.is_some();
         Ok(EventView {
             event_type,
             state: state.map(EventState::as_str),
             reason: state.and_then(EventState::reason),
             url: newest.and_then(|newest| url_of(newest, &config)).map(str::to_owned),
-            settings_changed: newest.is_some_and(|newest| has_changed_since(newest, &config)),
+            settings_changed: has_own_headers && newest.is_some_and(|newest| has_changed_since(newest, &config)),
             incomplete: is_incomplete,
             event_id: at.event,
             received_at: event.as_ref().map(|event| rfc3339(event.at_ms)),
