@@ -161,6 +161,7 @@ pub enum Bug {
     /// Every drop causes a warning.
     WarnsOfEachDrop,
     /// The owner of a disabled endpoint is not told that it loses events.
+    #[doc(hidden)]
     LosesInSilence,
     /// Events are sent although they do not fulfil the endpoint's condition.
     ConditionsIgnored,
