@@ -344,3 +344,28 @@ async fn a_second_410_in_a_row_is_believed() {
     assert_failed(&post(&sender, &url).await, FailureReason::Protocol, "answered 410");
     assert_eq!(status(&post(&sender, &url).await), Some(410));
 }
+
+#[tokio::test]
+async fn a_410_is_doubted_where_the_failure_of_a_neighbour_has_led_a_new_url() {
+    let failing = |path: &'static str, status: &'static str, address, port| {
+        Receiver::start_at(address, port, move |log, mut stream| async move {
+            loop {
+                match log.request(&mut stream).await {
+                    request if request.is_empty() => break,
+                    request if request.contains(path) => write(&mut stream, &OK.replace("200", status)).await,
+                    _ => write(&mut stream, OK).await,
+                }
+            }
+        })
+    };
+    let first = failing("/neighbour", "502", "127.0.0.1", 0).await;
+    let port = first.address.port();
+    let _second = failing("/own", "410", "127.0.0.2", port).await;
+    let sender = setup(&["127.0.0.1", "127.0.0.2"]).sender();
+    for expected in [502, 200, 200] {
+        assert_eq!(status(&post(&sender, &format!("http://a.example:{port}/neighbour")).await), Some(expected));
+    }
+    let url = format!("http://a.example:{port}/own");
+    assert_failed(&post(&sender, &url).await, FailureReason::Protocol, "answered 410");
+    assert_eq!(status(&post(&sender, &url).await), Some(200));
+}

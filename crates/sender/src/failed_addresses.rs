@@ -113,13 +113,14 @@ impl FailedAddresses {
     }
 
     /// Whether the URL may still exist although this address has answered 410, because the previous request ended otherwise
-    /// at another. `failures` are those that were known when the request began.
-    pub fn doubts_gone(&self, target: &Target, failures: Option<&Failures>, address: IpAddr) -> bool {
+    /// at another, or another URL's failures have steered the connection here. `failures` are those that were known when the
+    /// request began.
+    pub fn doubts_gone(&self, target: &Target, failures: Option<&Failures>, address: IpAddr, is_steered: bool) -> bool {
         let home = failures.map_or_else(|| self.lock().homes.peek(target).copied(), |failures| failures.home);
         match failures.and_then(Failures::previous) {
             _ if home == Some(address) => false,
             Some(previous) => previous.address != address && previous.status != Some(410),
-            None => home.is_some(),
+            None => home.is_some() || is_steered,
         }
     }
 
@@ -245,7 +246,7 @@ mod tests {
         let known = FailedAddresses::default();
         let target = (WorkspaceId::trusted("w"), Arc::new(Url::parse("https://a.example").unwrap()));
         let [home, other] = [1, 2].map(|number| IpAddr::from([1, 1, 1, number]));
-        let doubts = |address| known.doubts_gone(&target, known.of(&target, Duration::ZERO).as_ref(), address);
+        let doubts = |address| known.doubts_gone(&target, known.of(&target, Duration::ZERO).as_ref(), address, false);
         assert!(!doubts(other));
         for _ in 0..2 {
             known.record_delivery(target.clone(), home);

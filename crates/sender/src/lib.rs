@@ -482,8 +482,11 @@ impl HttpSender {
         {
             lifetime.retire();
         }
+        let is_steered = lifetime.is_some_and(|lifetime| lifetime.history().is_steered);
         // The status 410 would disable the endpoint, and a retired server that is still in DNS may answer so.
-        if status == Some(410) && self.failed_addresses.doubts_gone(&target, context.failures.get(), address) {
+        if status == Some(410)
+            && self.failed_addresses.doubts_gone(&target, context.failures.get(), address, is_steered)
+        {
             let cause = "one of the host's addresses answered 410, but another may still work";
             return RequestResult::Failed(FailureReason::Protocol, Remark::Other(cause.to_owned()));
         }

@@ -37,6 +37,8 @@ pub struct History {
     pub lost_after: Option<Duration>,
     /// The address of the other side, if its host has several.
     pub one_of_several: Option<IpAddr>,
+    /// Whether the failures of a URL have chosen that address.
+    pub is_steered: bool,
 }
 
 impl Lifetime {

@@ -140,6 +140,7 @@ impl Route {
         let (socket, state) = self.open.add((host.to_owned(), port), stream, &context);
         let one_of_several = (addresses.len() > 1).then_some(address);
         state.lifetime().history().one_of_several = one_of_several;
+        state.lifetime().history().is_steered = context.failures.get().is_some();
         context.progress().one_of_several = one_of_several;
         context.progress().stage = Some(Stage::Tls);
         Ok(TokioIo::new(InspectedIo::new(socket, ByteLimit::new(state))))
