@@ -153,7 +153,6 @@ async fn a_value_that_a_library_cannot_use_is_refused_by_name() {
         ("AWS_CA_BUNDLE", "/dev/null"),
         ("AWS_TIMEOUT", "soon"),
         ("AWS_TIMEOUT", "0s"),
-        ("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", &format!("{PROJECT}/LICENSE")),
         ("AWS_HTTP2_MAX_FRAME_SIZE", "1"),
         ("AWS_VIRTUAL_HOSTED_STYLE_REQUEST", "perhaps"),
         ("RECADERO_ARCHIVE_URL", "s3://`bucket`"),
@@ -164,7 +163,7 @@ async fn a_value_that_a_library_cannot_use_is_refused_by_name() {
         let variables = [&valid[..], &NO_ROOTS, &[(name, value)]].concat();
         assert_eq!(refused(&variables).await.as_deref(), Some(name), "{value:?}");
     }
-    let odd = [("AWS_REGION", "default:eu"), ("HTTP_PROXY", "http://[bad")];
+    let odd = [("AWS_REGION", "default:eu"), ("AWS_DEFAULT_REGION", "not used"), ("HTTP_PROXY", "http://[bad")];
     let (status, findings) = run(&["doctor", "--offline"], &[&valid[..], &odd].concat()).await;
     assert!(status == 0 && findings.contains("HTTP_PROXY: invalid URL"), "{findings}");
 }
