@@ -222,7 +222,7 @@ async fn page(view: &View<'_>, listed: Listed, passed: Range<u64>) -> Result<Eve
 
 /// An id can return after the dedupe window. The latest event counts.
 pub async fn event(view: View<'_>, id: &EventId) -> Result<Option<LoggedEvent>> {
-    if let Some(key) = view.find(id, None, 0..u64::MAX, usize::MAX).await?.pop()
+    if let Some(key) = view.find_latest(id).await?
         && let Some(entry) = view.scan_for(std::slice::from_ref(&key)).await?.next().await?
         && let Some(entry) = view.privacy.apply(entry)?
     {

@@ -35,7 +35,7 @@ pub struct Label {
     pub is_indexed: bool,
     /// Whether it lists positions whose files were missing or damaged when it was merged.
     pub has_holes: bool,
-    /// Whether it is known to revise no other file: it has no notes, and queues no earlier event.
+    /// Whether it is known to revise no other file: it queues no earlier event, and has no gap that may hide such a record.
     pub is_plain: bool,
     pub id: u64,
     /// The id of the key that encrypts it.

@@ -219,7 +219,7 @@ impl Segment {
         let label = Label {
             has_notes,
             is_indexed: format >= FORMAT_EVENT_LOG,
-            is_plain: !has_notes && !has_revisions,
+            is_plain: !has_revisions && part.gap.is_none() && damage.is_none(),
             ..Label::new(positions, oldest_ms, newest_ms)
         };
         entries.sort_by(|one, other| one.key.cmp(&other.key));

@@ -199,7 +199,7 @@ async fn merges_go_on_around_a_damaged_file_and_keep_what_it_hides() {
         it.fixture.advance(MINUTE);
     }
     let mut damaged = storage::objects(&*it.objects).await;
-    damaged.retain(|(name, _)| name.contains("-snx-"));
+    damaged.retain(|(name, _)| name.contains("-snx"));
     for (name, content) in &damaged {
         it.objects.put(&name.as_str().into(), content[1..].to_vec().into()).await.unwrap();
     }

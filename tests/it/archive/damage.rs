@@ -26,7 +26,7 @@ fn damage(it: &Archived, extensions: &[&str]) -> Vec<(PathBuf, Vec<u8>)> {
     let mut originals = Vec::new();
     for path in it.root().join("v1/1-0000").read_dir().unwrap().map(|entry| entry.unwrap().path()) {
         let name = path.file_name().unwrap().to_str().unwrap();
-        if name.contains("-snx-") && extensions.iter().any(|extension| name.ends_with(extension)) {
+        if name.contains("-snx") && extensions.iter().any(|extension| name.ends_with(extension)) {
             let content = std::fs::read(&path).unwrap();
             std::fs::write(&path, &content[..content.len() - 1]).unwrap();
             originals.push((path, content));

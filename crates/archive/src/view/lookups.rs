@@ -8,10 +8,14 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
+use recadero_core::ids::EventId;
 use tokio::sync::Semaphore;
 
 use super::View;
+use super::walk::{FIRST_FILES, GROWTH};
+use crate::entries::{Key, position_of};
 use crate::error::Result;
+use crate::files::last_position;
 use crate::table::{Entry, OPENED_AT_ONCE};
 
 /// Lookups without natural neighbours are divided into at most this many batches, of at least so many.
@@ -61,6 +65,24 @@ impl View<'_> {
     /// No record after this time queues an earlier event.
     pub fn revised_ms(&self) -> u64 {
         self.revisions().files.iter().map(|file| file.label.newest_ms).fold(self.tail.revised_ms, u64::max)
+    }
+
+    /// The key of the latest event with an id. It opens the newest files first, and stops when no other can have a later one.
+    pub async fn find_latest(&self, event: &EventId) -> Result<Option<Bytes>> {
+        let mut older = self.files.to_vec();
+        let mut count = FIRST_FILES;
+        let mut latest: Option<Bytes> = None;
+        loop {
+            let files = older.split_off(older.len().saturating_sub(count));
+            let mut ids = self.scan_files(files, Key::id(self.workspace, event, None).range(), 0..u64::MAX).await?;
+            while let Some(id) = ids.next().await? {
+                latest = latest.max(Some(id.target()));
+            }
+            if older.is_empty() || latest.as_ref().is_some_and(|key| position_of(key) >= last_position(&older)) {
+                return Ok(latest);
+            }
+            count = count.saturating_mul(GROWTH);
+        }
     }
 
     /// Finds all entries of the lookups. The caller applies the privacy.

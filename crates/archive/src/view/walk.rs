@@ -23,8 +23,8 @@ const EXAMINED_BYTES_MAX: usize = 64 << 20;
 const EXAMINED_EVENTS_MIN: usize = 32;
 
 /// The number of files that are opened first, and by what it is multiplied each time.
-const FIRST_FILES: usize = 2;
-const GROWTH: usize = 8;
+pub const FIRST_FILES: usize = 2;
+pub const GROWTH: usize = 8;
 
 /// The number of payloads that are read at once for events from the index.
 const PAYLOADS_AT_ONCE: usize = 16;
