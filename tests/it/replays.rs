@@ -22,6 +22,7 @@ fn replay_of_all() -> Replay {
         matched: 20,
         resent: 0,
         gaps: Vec::new(),
+        selection: Default::default(),
         after: 0,
         until: 20,
     }

@@ -33,7 +33,7 @@ use recadero::store::records::{
     Attempt, AttemptRow, Config, DroppedEvent, DroppedSpan, Endpoint, HourStats, PutResult, QuotaUse, ResendFrom,
     ResendResult, Switch, Switched, Unblock, Workspace,
 };
-use recadero::store::replays::{Replay, ResendableEvent};
+use recadero::store::replays::{Replay, ResendableEvent, StoredCopy};
 use recadero::store::restore::{RestoreRequest, RestoreStep};
 use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::search::{Found, Search};
@@ -912,6 +912,23 @@ impl ReplayStore for Connection {
         self.store
             .refuse_if(|it| matches!(it, Damage::Replay { endpoint: number } if endpoint_id(number) == *endpoint))?;
         self.memory().resendable(workspace, endpoint, after, limit).await
+    }
+    async fn stored_copies(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        after: u64,
+        limit: usize,
+    ) -> Result<Vec<StoredCopy>> {
+        self.memory().stored_copies(workspace, endpoint, after, limit).await
+    }
+    async fn waiting_copies(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        ids: &[EventId],
+    ) -> Result<Vec<StoredCopy>> {
+        self.memory().waiting_copies(workspace, endpoint, ids).await
     }
 }
 

@@ -422,6 +422,7 @@ impl Simulation {
             matched: dropped.len() as u64,
             resent: 0,
             gaps: Vec::new(),
+            selection: Default::default(),
             after: 0,
             until: dropped.iter().map(|dropped| dropped.seq).max().unwrap_or(0),
         };

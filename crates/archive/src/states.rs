@@ -169,7 +169,9 @@ async fn trails<'q>(view: &View<'_>, queued: &'q [Queued]) -> Result<Vec<Trail<'
     while read_ends(view, &mut trails, |_| since_ms..u64::MAX).await? {}
 
     let mut open: BTreeMap<&EndpointId, Vec<&mut Trail<'q>>> = BTreeMap::new();
-    for trail in trails.iter_mut().filter(|trail| !trail.is_delivered() && !trail.open.is_empty()) {
+    for trail in
+        trails.iter_mut().filter(|trail| !trail.is_delivered() && (trail.may_lack_copies || !trail.open.is_empty()))
+    {
         open.entry(&trail.queued.endpoint).or_default().push(trail);
     }
     let mut calls = Vec::new();
@@ -210,6 +212,7 @@ async fn read_ends(
 
 /// Adds what the store knows about the open numbers of an endpoint.
 async fn ask_store(view: &View<'_>, endpoint: &EndpointId, mut trails: Vec<&mut Trail<'_>>) -> Result<()> {
+    unrecorded_copies::follow_waiting(view, endpoint, &mut trails).await?;
     let store = &view.archive.parts.store;
     let open: BTreeSet<u64> = trails.iter().flat_map(|trail| &trail.open).copied().collect();
     let mut waiting = BTreeSet::new();

@@ -11,7 +11,6 @@ use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::journal::REPLAY_BACKLOG_MAX;
-use recadero_core::store::records::ResendFrom;
 use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_core::store::{Result, StoreError};
 
@@ -70,30 +69,28 @@ async fn advance_one(
     let events = store.resendable(workspace, endpoint, replay.after, EVENTS_PER_ROUND).await?;
     let last_seq = events.last().map_or(replay.until, |last| last.seq);
     let is_over = events.len() < EVENTS_PER_ROUND || last_seq >= replay.until;
-    let mut selected: Vec<_> =
-        events.iter().filter(|event| event.seq <= replay.until && replay.filter.matches(event)).collect();
-    // An event that was resent earlier is stored once for each copy, and is moved once. If a copy was dropped, that one is
-    // moved, so that it leaves the dropped list.
-    let dropped: BTreeSet<_> =
-        selected.iter().filter(|event| event.dropped.is_some()).map(|event| event.id.clone()).collect();
-    let mut seen = BTreeSet::new();
-    selected.retain(|event| seen.insert(event.id.clone()));
-    let mut moved = BTreeSet::new();
-    // Events of different sources need different calls, which keep their order.
-    for events in selected.chunk_by(|one, other| dropped.contains(&one.id) == dropped.contains(&other.id)) {
-        let from = if dropped.contains(&events[0].id) { ResendFrom::Dropped } else { ResendFrom::Kept };
-        let ids: Vec<EventId> = events.iter().map(|event| event.id.clone()).collect();
-        let resent = store.resend(workspace, endpoint, from, &ids).await?;
-        waker.notify_ready(resent.ready);
-        moved.extend(ids.into_iter().zip(resent.done).filter_map(|(id, done)| done.then_some(id)));
+    let mut selected = Vec::new();
+    for event in events.into_iter().filter(|event| event.seq <= replay.until) {
+        if let Some(from) = replay.selection.source_of(&replay.filter, &event) {
+            selected.push((from, event.id));
+        }
     }
-    let count = moved.len() as u64;
+    let mut count = 0;
+    // Events of different sources need different calls, which keep their order.
+    for events in selected.chunk_by(|one, other| one.0 == other.0) {
+        let ids: Vec<EventId> = events.iter().map(|(_, id)| id.clone()).collect();
+        let resent = store.resend(workspace, endpoint, events[0].0, &ids).await?;
+        waker.notify_ready(resent.ready);
+        count += resent.done.into_iter().filter(|done| *done).count() as u64;
+    }
     if count > 0 {
         components.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id: None });
     }
-    let state = if is_over { ReplayState::Done } else { ReplayState::Running };
-    let (version, resent, after) = (replay.version + 1, replay.resent + count, last_seq);
+    let mut next = Replay { version: replay.version + 1, resent: replay.resent + count, after: last_seq, ..replay };
+    if is_over {
+        next = next.after_the_store();
+    }
     // If it was cancelled in the meantime, the version is no longer the next one.
-    store.put_replay(workspace, endpoint, &Replay { version, state, resent, after, ..replay }).await?;
+    store.put_replay(workspace, endpoint, &next).await?;
     Ok(())
 }

@@ -3,13 +3,14 @@
 pub(crate) mod scripts;
 
 use async_trait::async_trait;
-use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
-use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent};
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent, StoredCopy};
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 use redis::Pipeline;
 
-use self::scripts::{PutReplay, ReadResendable, ReplayUpdate};
+use self::scripts::{PutReplay, ReadResendable, ReadWaitingCopies, ReplayUpdate};
 use crate::RedisStore;
 use crate::event::StoredEvent;
 use crate::maintenance::split_path;
@@ -56,6 +57,16 @@ impl ReplayStore for RedisStore {
         after: u64,
         limit: usize,
     ) -> Result<Vec<ResendableEvent>> {
+        Ok(self.stored_copies(workspace, endpoint, after, limit).await?.into_iter().map(|copy| copy.event).collect())
+    }
+
+    async fn stored_copies(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        after: u64,
+        limit: usize,
+    ) -> Result<Vec<StoredCopy>> {
         let limit = limit.min(PAGE_ROWS_MAX);
         let read = |position: Option<u64>| async move {
             let read = ReadResendable { after: position.unwrap_or(after), limit };
@@ -63,19 +74,35 @@ impl ReplayStore for RedisStore {
             let mut events = Vec::new();
             for entry in reply.dropped {
                 let (dropped_ms, reason, metadata) = split_dropped(&entry)?;
-                let event = resendable(metadata.as_bytes())?;
-                let dropped = reason.map(|reason| (reason, dropped_ms));
-                events.push((event.seq, dropped.is_some().then_some(ResendableEvent { dropped, ..event })));
+                let copy = stored_copy(metadata.as_bytes(), reason.map(|reason| (reason, dropped_ms)))?;
+                events.push((copy.event.seq, reason.is_some().then_some(copy)));
             }
             for metadata in reply.kept {
-                let event = resendable(&metadata)?;
-                events.push((event.seq, Some(event)));
+                let copy = stored_copy(&metadata, None)?;
+                events.push((copy.event.seq, Some(copy)));
             }
             events.sort_by_key(|(seq, _)| *seq);
             events.truncate(limit);
             Ok(events)
         };
         self.timed(StoreOperation::Resendable, self.known_page("dropped", limit, read)).await
+    }
+
+    async fn waiting_copies(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        ids: &[EventId],
+    ) -> Result<Vec<StoredCopy>> {
+        let read = ReadWaitingCopies { ids: ids.iter().map(EventId::to_string).collect() };
+        let found = self.timed(StoreOperation::History, self.run_on_lanes(workspace, endpoint, &read)).await?;
+        let mut copies = Vec::new();
+        for metadata in found.unwrap_or_default() {
+            copies.push(stored_copy(metadata.as_bytes(), None)?);
+        }
+        copies.sort_by_key(|copy| copy.event.seq);
+        copies.dedup();
+        Ok(copies)
     }
 }
 
@@ -102,14 +129,7 @@ impl RedisStore {
     }
 }
 
-fn resendable(metadata: &[u8]) -> Result<ResendableEvent> {
+fn stored_copy(metadata: &[u8], dropped: Option<(DropReason, u64)>) -> Result<StoredCopy> {
     let StoredEvent { seq, event, .. } = StoredEvent::decode(metadata, Vec::new())?;
-    Ok(ResendableEvent {
-        seq,
-        id: event.id,
-        event_type: event.event_type,
-        contact: event.contact,
-        received_ms: event.at_ms,
-        dropped: None,
-    })
+    Ok(StoredCopy::new(seq, &event, dropped))
 }

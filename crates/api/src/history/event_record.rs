@@ -5,11 +5,12 @@
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::archive::ArchivedEvent;
-use recadero_core::store::event_state::{Fact, decide};
+use recadero_core::store::event_state::{Fact, FactsOfId, Origin};
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::as_resent;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::records::{Attempt, DroppedEvent};
+use recadero_core::store::replays::StoredCopy;
 use recadero_core::store::seek::Seek;
 
 use crate::history::archived::merge_attempts;
@@ -17,6 +18,9 @@ use crate::{Problem, Service};
 
 /// The maximum number of attempts that are returned for one event.
 const ATTEMPTS_MAX: usize = 1_000;
+
+/// Stands in for the number of a located payload, which the store does not return.
+const LOCATED_SEQ: u64 = u64::MAX;
 
 /// An event at an endpoint.
 pub struct EventRecord {
@@ -41,44 +45,60 @@ pub struct StoredRecords {
     pub located: Option<LocatedEvent>,
     /// Drops, and after them events that wait.
     pub(crate) others: Vec<PastEvent>,
-    /// Whether the dropped list has the event itself, which shows that it was never resent.
-    pub(crate) is_still_dropped: bool,
-    /// Lower numbers are known to belong to earlier events with the id.
-    first_seq: u64,
+    /// The one in the dropped list.
+    pub(crate) listed: Option<StoredCopy>,
 }
 
 impl StoredRecords {
     /// The state of the latest event with the id.
     pub fn state(&self) -> Option<EventState> {
-        let attempts = self.attempts.iter().rev().map(Fact::from);
-        let mut facts: Vec<_> = attempts.chain(self.others.iter().map(Fact::from)).collect();
-        let originals = self.attempts.iter().filter(|attempt| !attempt.row.resend);
-        let mut first_seq = originals.map(|attempt| attempt.seq).fold(self.first_seq, u64::max);
-        let mut is_final = self.is_still_dropped;
-        if let Some(LocatedEvent { event, place }) = &self.located {
-            if let Some(seq) = event.original_seq.filter(|seq| *seq > 0) {
-                first_seq = first_seq.max(seq);
-                facts.insert(0, Fact { seq, state: None, at_ms: event.at_ms });
-            }
-            if place.is_some() {
-                // An event that waits for the first time has nothing to do with earlier records of its id.
-                if !event.resend {
-                    facts.clear();
-                }
-                facts.push(Fact { seq: u64::MAX, state: Some(EventState::Waiting), at_ms: event.at_ms });
-            }
-            // A resend takes the payload out of the dropped list, and a restore deletes the record of the drop.
-            is_final |= !event.resend && !self.others.is_empty();
+        let mut facts = FactsOfId::default();
+        for attempt in self.attempts.iter().rev() {
+            facts.add_attempt(attempt);
         }
-        facts.retain(|fact| fact.seq >= first_seq);
-        decide(facts, if is_final { None } else { self.missing_until_ms })?.state
+        if let Some(listed) = &self.listed {
+            facts.add(listed.fact(), listed.origin);
+        }
+        for other in &self.others {
+            facts.add(other.into(), Origin::Unknown);
+        }
+        if let Some((fact, origin)) = self.located_fact() {
+            facts.add(fact, origin);
+        }
+        facts.of_latest(self.missing_until_ms)?.state
+    }
+
+    /// What the located payload shows, unless it is the one in the dropped list.
+    fn located_fact(&self) -> Option<(Fact, Origin)> {
+        let LocatedEvent { event, place } = self.located.as_ref()?;
+        let origin = Origin::of(event, false);
+        let fact = Fact { seq: LOCATED_SEQ, state: None, at_ms: event.at_ms };
+        if place.is_some() {
+            return Some((Fact { state: Some(EventState::Waiting), ..fact }, origin));
+        }
+        let listed = self.listed.as_ref().map(|listed| (listed.event.received_ms, listed.origin));
+        if listed == Some((event.at_ms, Origin::of(event, true))) {
+            return None;
+        }
+        // It is the latest kept payload, so the latest row that is no failure is its own.
+        let end = self.attempts.iter().find(|attempt| PastEvent::of_attempt(attempt).is_some());
+        if let Some(end) = end.filter(|end| end.row.resend == event.resend) {
+            return Some((end.into(), origin));
+        }
+        // Without that row, only the times show whether an event is later than the one in the dropped list.
+        let is_later = listed.is_some_and(|(listed_ms, _)| listed_ms < event.at_ms);
+        Some((fact, if event.resend || is_later { origin } else { Origin::Unknown }))
     }
 
     /// The event's type and the time of its first record. `None` if there is no record.
     pub(crate) fn type_and_time(&self) -> Option<(EventType, u64)> {
         let located = self.located.iter().map(|located| (&located.event.event_type, located.event.at_ms));
         let attempts = self.attempts.iter().map(|attempt| (&attempt.row.event_type, attempt.at_ms));
-        let all = located.chain(attempts).chain(self.others.iter().map(|other| (&other.event_type, other.at_ms)));
+        let listed = self.listed.iter().map(|listed| (&listed.event.event_type, listed.event.received_ms));
+        let all = located
+            .chain(attempts)
+            .chain(listed)
+            .chain(self.others.iter().map(|other| (&other.event_type, other.at_ms)));
         Some((all.clone().next()?.0.clone(), all.map(|(_, at_ms)| at_ms).min()?))
     }
 
@@ -135,15 +155,9 @@ impl Service {
         let missing_until_ms = if attempts.len() > stored_rows { Some(u64::MAX) } else { log.missing_until_ms };
         let mut stored = StoredRecords { attempts, missing_until_ms, located, ..StoredRecords::default() };
         if archived.state.is_none() {
-            self.turn_to_later_drop(workspace, endpoint, &mut stored).await?;
             self.complete_records(workspace, endpoint, id, &mut stored).await?;
         }
-        // Before storage format 7, the archive learns of a copy only from its first attempt.
-        let waits = stored.located.as_ref().is_some_and(|located| located.event.resend && located.place.is_some());
-        let state = match archived.state {
-            Some(EventState::Dropped(_) | EventState::Skipped(_)) if waits => stored.state(),
-            state => state.or_else(|| stored.state()),
-        };
+        let state = archived.state.or_else(|| stored.state());
         let Some(event_type) = archived.event_type.or(stored.type_and_time().map(|(event_type, _)| event_type)) else {
             return Ok(None);
         };
@@ -174,25 +188,26 @@ impl Service {
         located: Option<&LocatedEvent>,
     ) -> Result<Option<DroppedEvent>, Problem> {
         let Some(LocatedEvent { event, place: None }) = located else { return Ok(None) };
-        let Some(last) = self.store.drops_of(workspace, endpoint, &event.id).await?.pop() else { return Ok(None) };
-        let listed = self.store.dropped(workspace, endpoint, Seek::After(last.seq.saturating_sub(1)), 1).await?.pop();
-        Ok(listed.filter(|listed| listed.seq == last.seq && listed.event.at_ms > event.at_ms))
+        let listed = self.listed_drop(workspace, endpoint, &event.id).await?;
+        Ok(listed.filter(|listed| {
+            let first_seq = listed.event.original_seq.unwrap_or(listed.seq);
+            match event.original_seq {
+                Some(original) if original != first_seq => original < first_seq,
+                _ => event.at_ms < listed.event.at_ms,
+            }
+        }))
     }
 
-    /// Makes the records those of such an event, unless it is only a copy.
-    pub(crate) async fn turn_to_later_drop(
+    /// The event with this id in the dropped list.
+    async fn listed_drop(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
-        records: &mut StoredRecords,
-    ) -> Result<(), Problem> {
-        if let Some(later) = self.later_drop(workspace, endpoint, records.located.as_ref()).await?
-            && !later.event.resend
-        {
-            records.first_seq = later.seq;
-            records.located = Some(LocatedEvent { event: later.event, place: None });
-        }
-        Ok(())
+        id: &EventId,
+    ) -> Result<Option<DroppedEvent>, Problem> {
+        let Some(last) = self.store.drops_of(workspace, endpoint, id).await?.pop() else { return Ok(None) };
+        let listed = self.store.dropped(workspace, endpoint, Seek::After(last.seq.saturating_sub(1)), 1).await?.pop();
+        Ok(listed.filter(|listed| listed.seq == last.seq))
     }
 
     /// Completes some attempts of an event, newest first, with what else the store has. The log lacks rows up to
@@ -211,7 +226,7 @@ impl Service {
         Ok(records)
     }
 
-    /// Adds what the store has besides attempts and the payload, unless these already decide the state.
+    /// Adds what the store has besides attempts and the payload, as far as the state needs it.
     pub(crate) async fn complete_records(
         &self,
         workspace: &WorkspaceId,
@@ -219,12 +234,23 @@ impl Service {
         id: &EventId,
         records: &mut StoredRecords,
     ) -> Result<(), Problem> {
-        if records.state().is_some() {
-            return Ok(());
+        let mut listed = None;
+        if records.located.is_some() {
+            listed = self.listed_drop(workspace, endpoint, id).await?;
+            records.listed =
+                listed.as_ref().map(|it| StoredCopy::new(it.seq, &it.event, Some((it.reason, it.dropped_ms))));
         }
-        records.others.extend(self.store.drops_of(workspace, endpoint, id).await?);
-        if let Some(seq) = records.attempts.first().map(|last| last.seq) {
-            records.add_waiting(&self.store.waiting_among(workspace, endpoint, &[seq]).await?);
+        if records.state().is_none() {
+            records.others.extend(self.store.drops_of(workspace, endpoint, id).await?);
+            if let Some(seq) = records.attempts.first().map(|last| last.seq) {
+                records.add_waiting(&self.store.waiting_among(workspace, endpoint, &[seq]).await?);
+            }
+        }
+        // The store prefers a kept payload. Beside a dropped event, that is the payload of an earlier event with the id.
+        if let Some(DroppedEvent { event, .. }) = listed
+            && matches!(records.state(), Some(EventState::Dropped(_)))
+        {
+            records.located = Some(LocatedEvent { event, place: None });
         }
         Ok(())
     }

@@ -1,8 +1,8 @@
 //! Replays: resend many events of an endpoint, a few at a time. The deliverers do the work.
 
 mod source;
+mod stored;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
@@ -11,18 +11,18 @@ use recadero_core::clock::rfc3339;
 use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::parsing::input::typed;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::archive::{Archive, Counted};
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG};
 use recadero_core::store::journal::{Gap, JournalStatus};
-use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
 use self::source::FurtherBack;
 pub use self::source::{LeftOut, ReplayPlan};
+use self::stored::Selected;
 use crate::document::schemas;
 use crate::history::attempts::GapView;
 use crate::request::body::{Body, object};
@@ -268,8 +268,7 @@ impl FilterFields {
             reason: self.reason,
             dropped: self.state.map(|state| state == EventStateFilter::Dropped),
             contact: self.contact_id.map(|contact| ContactHash::of(typed::trim(&contact))),
-            archive: false,
-            missed: false,
+            ..ReplayFilter::default()
         })
     }
 }
@@ -286,14 +285,15 @@ impl Service {
         let id = Uuid::new_v4().simple().to_string();
         let last = self.store.replay(workspace, endpoint).await?;
         let mut created_ms = self.now_ms();
-        if filter.archive {
+        let reads_archive = filter.archived_part().is_some();
+        if reads_archive {
             // The store's clock has given the events their times. Later ones are sent anyway.
             created_ms = self.require_archive(workspace).await?.1.now_ms;
             filter.until_ms = Some(filter.period().end.min(created_ms + 1));
         }
         // A count that fails must not use up the key.
         let is_free = last.as_ref().is_none_or(|last| last.state != ReplayState::Running);
-        let counted = if is_free { Some(self.count_resendable(workspace, endpoint, &filter).await?) } else { None };
+        let counted = if is_free { Some(self.select(workspace, endpoint, &filter).await?) } else { None };
         let gaps = if is_free { self.gaps(workspace, &filter).await? } else { Vec::new() };
         let claim = key.as_ref().map(|key| EphemeralKey::of(&["replay", workspace.as_str(), endpoint.as_str(), key]));
         if let Some(claim) = &claim
@@ -304,11 +304,11 @@ impl Service {
             let detail = "was already used for an earlier replay; use a new key";
             return same.ok_or_else(|| Problem::with_field(Code::Conflict, "Idempotency-Key", detail));
         }
-        if let Some((matched, until)) = counted {
+        if let Some(Selected { selection, events: matched, until }) = counted {
             let replay = Replay {
                 version: last.map_or(0, |last| last.version) + 1,
                 id,
-                state: if matched == 0 && !filter.archive { ReplayState::Done } else { ReplayState::Running },
+                state: if matched == 0 && !reads_archive { ReplayState::Done } else { ReplayState::Running },
                 filter,
                 created_ms,
                 matched,
@@ -316,6 +316,7 @@ impl Service {
                 after: 0,
                 until,
                 gaps,
+                selection,
             };
             if self.store.put_replay(workspace, endpoint, &replay).await? {
                 return Ok(replay);
@@ -335,7 +336,12 @@ impl Service {
                 audit::describe_void();
                 return Ok(last);
             }
-            let cancelled = Replay { version: last.version + 1, state: ReplayState::Cancelled, ..last };
+            let cancelled = Replay {
+                version: last.version + 1,
+                state: ReplayState::Cancelled,
+                selection: Selection::default(),
+                ..last
+            };
             if self.store.put_replay(workspace, endpoint, &cancelled).await? {
                 return Ok(cancelled);
             }
@@ -363,13 +369,28 @@ impl Service {
         endpoint: &EndpointId,
         filter: &ReplayFilter,
     ) -> Result<(u64, u64), Problem> {
-        if !filter.archive {
-            return self.count_stored(workspace, endpoint, filter).await;
-        }
-        Ok((self.count_replay(workspace, endpoint, filter).await?.events, 0))
+        let Selected { events, until, .. } = self.select(workspace, endpoint, filter).await?;
+        Ok((events, until))
     }
 
-    /// Counts the events that a replay would send.
+    /// Selects the events that come from the store, and adds the count of those that come from the archive.
+    async fn select(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+    ) -> Result<Selected, Problem> {
+        let mut selected = Selected::default();
+        if !filter.archive {
+            selected = self.select_stored(workspace, endpoint, filter).await?;
+        }
+        if let Some(archived) = filter.archived_part() {
+            selected.events += self.count_replay(workspace, endpoint, &archived).await?.events;
+        }
+        Ok(selected)
+    }
+
+    /// Counts the events that a replay would take from the source that its filter names.
     pub async fn count_replay(
         &self,
         workspace: &WorkspaceId,
@@ -377,7 +398,7 @@ impl Service {
         filter: &ReplayFilter,
     ) -> Result<Counted, Problem> {
         if !filter.archive {
-            let (events, _) = self.count_stored(workspace, endpoint, filter).await?;
+            let events = self.select_stored(workspace, endpoint, filter).await?.events;
             return Ok(Counted { events, is_partial: false });
         }
         let (archive, _) = self.require_archive(workspace).await?;
@@ -388,9 +409,9 @@ impl Service {
     }
 
     async fn gaps(&self, workspace: &WorkspaceId, filter: &ReplayFilter) -> Result<Vec<Gap>, Problem> {
-        match self.archive() {
-            Some(archive) if filter.archive => Ok(archive.gaps(workspace, filter.period()).await?),
-            _ => Ok(Vec::new()),
+        match self.archive().zip(filter.archived_part()) {
+            Some((archive, filter)) => Ok(archive.gaps(workspace, filter.period()).await?),
+            None => Ok(Vec::new()),
         }
     }
 
@@ -401,25 +422,5 @@ impl Service {
         let sentence = "this installation has no archive; without it, a replay resends the events that are still kept";
         let archive = self.archive().zip(self.journal_status(workspace).await?);
         archive.ok_or_else(|| Problem::with_field(Code::Conflict, "archive", sentence))
-    }
-
-    async fn count_stored(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        filter: &ReplayFilter,
-    ) -> Result<(u64, u64), Problem> {
-        // An event that was resent is kept once for each delivery.
-        let mut ids = BTreeSet::new();
-        let mut after = 0;
-        // The lists of these events are bounded, so the loop ends.
-        loop {
-            let events = self.store.resendable(workspace, endpoint, after, PAGE_ROWS_MAX).await?;
-            ids.extend(events.iter().filter(|event| filter.matches(event)).map(|event| event.id.clone()));
-            after = events.last().map_or(after, |last| last.seq);
-            if events.len() < PAGE_ROWS_MAX {
-                return Ok((ids.len() as u64, after));
-            }
-        }
     }
 }

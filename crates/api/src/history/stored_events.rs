@@ -15,7 +15,6 @@ use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::records::{Attempt, Endpoint};
 
-use crate::history::dropped::DroppedFilter;
 use crate::history::event_record::StoredRecords;
 use crate::{Problem, Service};
 
@@ -173,22 +172,10 @@ impl Service {
             events.entry(id.clone()).or_default().located = self.locate_event(workspace, &endpoint.id, id).await?;
         }
         if wanted.contact.is_some() && endpoint.dropped.events > 0 {
-            let all =
-                DroppedFilter { reason: None, event_type: None, event_id: None, contact: None, span_ms: 0..u64::MAX };
-            for event in self.dropped(workspace, &endpoint.id, &all, 0, usize::MAX).await? {
-                if let Some((reason, _)) = event.dropped
-                    && event.contact == wanted.contact
-                {
-                    let records = events.entry(event.id.clone()).or_default();
-                    let state = EventState::Dropped(reason);
-                    records.others.push(PastEvent {
-                        seq: event.seq,
-                        id: event.id,
-                        event_type: event.event_type,
-                        state,
-                        at_ms: event.received_ms,
-                    });
-                    records.is_still_dropped = true;
+            for copy in self.stored_copies(workspace, &endpoint.id).await? {
+                if copy.event.dropped.is_some() && copy.event.contact == wanted.contact {
+                    let records = events.entry(copy.event.id.clone()).or_default();
+                    records.listed = Some(copy);
                 }
             }
         }
@@ -206,9 +193,7 @@ impl Service {
         let log = self.stored_rows(workspace, &endpoint.id, |row| wanted.batch.is_some() || is_wanted(row)).await?;
         let ids: HashSet<_> = log.rows.iter().filter(|row| is_wanted(row)).map(|it| it.row.event_id.clone()).collect();
         for attempt in log.rows.into_iter().filter(|attempt| ids.contains(&attempt.row.event_id)) {
-            let records = events.entry(attempt.row.event_id.clone()).or_default();
-            records.is_still_dropped &= !attempt.row.resend;
-            records.attempts.push(attempt);
+            events.entry(attempt.row.event_id.clone()).or_default().attempts.push(attempt);
         }
 
         let attempted: BTreeSet<_> =
@@ -221,7 +206,6 @@ impl Service {
             records.missing_until_ms = log.missing_until_ms;
             records.add_waiting(&waiting);
             if wanted.event.as_ref() == Some(id) {
-                self.turn_to_later_drop(workspace, &endpoint.id, records).await?;
                 self.complete_records(workspace, &endpoint.id, id, records).await?;
             }
         }

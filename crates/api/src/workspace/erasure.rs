@@ -259,7 +259,7 @@ impl Service {
             let Some(mut replay) = replay.filter(|replay| replay.filter.contact == Some(contact)) else { break };
             replay.filter.contact = None;
             let state = if replay.state == ReplayState::Running { ReplayState::Done } else { replay.state };
-            let changed = Replay { version: replay.version + 1, state, ..replay };
+            let changed = Replay { version: replay.version + 1, state, selection: Default::default(), ..replay };
             if self.store.put_replay(workspace, endpoint, &changed).await? {
                 break;
             }

@@ -1,9 +1,11 @@
-//! Finds the copies that were resent before storage format 7. Only their attempts lead from an event's id to their numbers.
+//! Finds the copies that were resent before storage format 7. The store knows those that wait, and the attempts of the
+//! others lead from an event's id to their numbers.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use recadero_core::ids::EndpointId;
+use recadero_core::store::replays::COPY_IDS_MAX;
 
 use super::{Queued, Trail};
 use crate::entries::{Key, Kind, position_of};
@@ -43,6 +45,26 @@ pub(super) async fn follow(view: &View<'_>, trails: &mut [Trail<'_>], since_ms: 
             let seq = entry.attempt()?.seq;
             if seq > trail.queued.seq {
                 trail.follow(seq, entry.at_ms);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Adds the numbers of such copies that wait at an endpoint.
+pub(super) async fn follow_waiting(
+    view: &View<'_>,
+    endpoint: &EndpointId,
+    trails: &mut [&mut Trail<'_>],
+) -> Result<()> {
+    let ids: Vec<_> =
+        trails.iter().filter(|trail| trail.may_lack_copies).map(|trail| trail.queued.id.clone()).collect();
+    for ids in ids.chunks(COPY_IDS_MAX) {
+        for copy in view.archive.parts.store.waiting_copies(view.workspace, endpoint, ids).await? {
+            for trail in trails.iter_mut().filter(|trail| trail.queued.id == copy.event.id) {
+                if copy.first_seq().is_none_or(|first_seq| first_seq == trail.queued.seq) {
+                    trail.follow(copy.event.seq, copy.event.received_ms);
+                }
             }
         }
     }

@@ -84,14 +84,15 @@ async fn replay(
         selection.move_to_arrivals(&service, &at).await?;
     }
     let mut filter = selection.to_filter(&service)?;
-    // Events that arrive after the count are not sent twice.
+    // Events that arrive or end after the count are not sent twice.
     let counted_until_ms = match form.get("counted_until").parse::<u64>() {
         Ok(until_ms) => until_ms,
         Err(_) => service.end_of_history_ms(&at).await?,
     };
     filter.until_ms = Some(filter.period().end.min(counted_until_ms));
+    filter.ended_before_ms = Some(counted_until_ms);
     if form.get("confirmed").is_empty() {
-        let plan = service.propose_replay(&at, filter).await?;
+        let plan = service.plan_replay(&at, filter).await?;
         let page = page.in_workspace(&service, &at.workspace).await?;
         return Ok(ask(page, &at, &endpoint, &selection, &plan, form.get("list")));
     }
@@ -135,6 +136,9 @@ fn ask(
         Breadcrumb { name: list_name.to_owned(), path: Some(list.clone()) },
     ]);
     let mut sentences = vec![selection.describe(texts), texts.replay.left_out.to_owned()];
+    if selection.dropped == Some(true) {
+        sentences.push(texts.replay.delivered_left_out.to_owned());
+    }
     if selection.since_ms.is_some() || selection.until_ms.is_some() {
         sentences.push(texts.replay.by_arrival.to_owned());
     }
@@ -147,7 +151,7 @@ fn ask(
     sentences.push(texts.replay.order.to_owned());
     sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
     let mut fields = selection.fields();
-    fields.push(("counted_until", plan.filter.period().end.to_string()));
+    fields.extend(plan.filter.ended_before_ms.map(|at_ms| ("counted_until", at_ms.to_string())));
     fields.extend([("key", Uuid::new_v4().to_string()), ("confirmed", "1".to_owned())]);
     if let Some(LeftOut::Unreadable(_) | LeftOut::Uncounted) = plan.left_out {
         fields.push(("only_recent", "1".to_owned()));
@@ -171,9 +175,6 @@ fn warning(texts: &Texts, plan: &ReplayPlan) -> Option<String> {
     let mut sentences = Vec::new();
     if plan.is_estimate {
         sentences.push(texts.replay.estimated.to_owned());
-    }
-    if plan.may_grow {
-        sentences.push(texts.replay.may_grow.to_owned());
     }
     match plan.left_out {
         Some(LeftOut::Unreadable(_)) => sentences.push(texts.replay.only_recent.to_owned()),

@@ -3,8 +3,11 @@
 //! An event has a number at its endpoint, and each resent copy has another. The store and the archive record [`Fact`]s about
 //! these numbers. Lists, pages and replays only collect facts, and [`decide`] turns them into the event's state.
 
+mod by_id;
+
 use std::collections::BTreeMap;
 
+pub use self::by_id::{FactsOfId, Origin};
 use super::history::{EventState, PastEvent};
 use super::records::{Attempt, Consequence};
 use crate::reporting::notice::DropReason;

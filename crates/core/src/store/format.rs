@@ -65,6 +65,10 @@ pub const FORMAT_EVENT_LOG: u64 = 6;
 #[doc(hidden)]
 pub const FORMAT_REQUEUED: u64 = 7;
 
+/// The first format in which one replay reads both the store and the archive. A release of format 6 would end it after the store.
+#[doc(hidden)]
+pub const FORMAT_JOINED_REPLAYS: u64 = 7;
+
 /// The first format in which the archive keeps the recipients of events in the order of the log, and in which the log's cursors
 /// name their workspace. A release of format 6 would send missed events twice, and refuse the cursors.
 #[doc(hidden)]

@@ -3,16 +3,25 @@
 //! The store only keeps the record of a replay. A deliverer moves the events
 //! (`deliver::replays`), so a replay continues when a process ends.
 
+mod selection;
+
 use std::ops::Range;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use self::selection::{Selection, StoredCopy};
 use super::Result;
+use super::event_state::Origin;
 use super::history::EventState;
 use super::journal::Gap;
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use crate::reporting::notice::DropReason;
+
+/// The number of ids whose waiting copies one call looks for.
+#[doc(hidden)]
+pub const COPY_IDS_MAX: usize = 100;
 
 /// Keeps the last replay of each endpoint, and knows the events that can be resent.
 #[async_trait]
@@ -36,6 +45,31 @@ pub trait ReplayStore: Send + Sync {
         after: u64,
         limit: usize,
     ) -> Result<Vec<ResendableEvent>>;
+
+    /// The same, with what tells copies from other events with their id. The default does not know that.
+    #[doc(hidden)]
+    async fn stored_copies(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        after: u64,
+        limit: usize,
+    ) -> Result<Vec<StoredCopy>> {
+        let events = self.resendable(workspace, endpoint, after, limit).await?;
+        Ok(events.into_iter().map(|event| StoredCopy { event, origin: Origin::Unknown }).collect())
+    }
+
+    /// Returns the resent copies with these ids that are in a lane, in the order of their numbers. Callers pass at most
+    /// [`COPY_IDS_MAX`]. The default knows none.
+    #[doc(hidden)]
+    async fn waiting_copies(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _ids: &[EventId],
+    ) -> Result<Vec<StoredCopy>> {
+        Ok(Vec::new())
+    }
 }
 
 /// An event that can be resent, without its body.
@@ -79,6 +113,23 @@ pub struct Replay {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gaps: Vec<Gap>,
+    /// The events that a running replay from the store has counted.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Selection::is_absent")]
+    pub selection: Selection,
+}
+
+impl Replay {
+    /// The replay once it has examined all events of the store: it is done, or goes on with the archive.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn after_the_store(self) -> Self {
+        let selection = Selection::default();
+        match self.filter.archived_part() {
+            Some(filter) => Self { filter, selection, after: 0, until: 0, ..self },
+            None => Self { state: ReplayState::Done, selection, ..self },
+        }
+    }
 }
 
 /// Whether a replay is running.
@@ -114,6 +165,14 @@ pub struct ReplayFilter {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub missed: bool,
+    /// Events that were delivered, skipped or dropped before this time, in Unix milliseconds.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ended_before_ms: Option<u64>,
+    /// Without `archive`, the time from which the events come from the archive. The older ones of the store are sent first.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archive_since_ms: Option<u64>,
 }
 
 impl ReplayFilter {
@@ -122,12 +181,23 @@ impl ReplayFilter {
         self.since_ms.unwrap_or(0)..self.until_ms.unwrap_or(u64::MAX)
     }
 
+    /// The filter of the events that come from the archive, if any do.
+    #[doc(hidden)]
+    pub fn archived_part(&self) -> Option<Self> {
+        if !self.archive && self.archive_since_ms.is_none() {
+            return None;
+        }
+        let since_ms = self.since_ms.max(self.archive_since_ms);
+        Some(Self { archive: true, since_ms, archive_since_ms: None, ..self.clone() })
+    }
+
     /// Whether an event with a [decided](super::event_state::decide) state is selected. One that waits is sent anyway, and
     /// one whose state is unknown matches no condition on the state.
     #[doc(hidden)]
     pub fn matches_in(&self, event: ResendableEvent, state: Option<(EventState, u64)>) -> bool {
         let dropped = match state {
             Some((EventState::Waiting, _)) => return false,
+            Some((_, at_ms)) if self.ended_before_ms.is_some_and(|before_ms| at_ms >= before_ms) => return false,
             None if self.dropped.is_some() => return false,
             Some((EventState::Dropped(reason), at_ms)) => Some((reason, at_ms)),
             Some((EventState::Delivered | EventState::Skipped(_), _)) | None => None,
@@ -139,6 +209,7 @@ impl ReplayFilter {
     pub fn matches(&self, event: &ResendableEvent) -> bool {
         self.since_ms.is_none_or(|since_ms| event.received_ms >= since_ms)
             && self.until_ms.is_none_or(|until_ms| event.received_ms < until_ms)
+            && self.archive_since_ms.is_none_or(|since_ms| event.received_ms < since_ms)
             && (self.event_types.is_empty() || self.event_types.contains(&event.event_type))
             && self.reason.is_none_or(|wanted| event.dropped.is_some_and(|(reason, _)| reason == wanted))
             && self.dropped.is_none_or(|dropped| event.dropped.is_some() == dropped)

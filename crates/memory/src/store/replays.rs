@@ -1,10 +1,8 @@
 //! Keeps the last replay of each endpoint.
 
 use async_trait::async_trait;
-use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent};
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent, StoredCopy};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
@@ -44,31 +42,45 @@ impl ReplayStore for MemoryStore {
         after: u64,
         limit: usize,
     ) -> Result<Vec<ResendableEvent>> {
+        Ok(self.stored_copies(workspace, endpoint, after, limit).await?.into_iter().map(|copy| copy.event).collect())
+    }
+
+    async fn stored_copies(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        after: u64,
+        limit: usize,
+    ) -> Result<Vec<StoredCopy>> {
         let limit = limit.min(PAGE_ROWS_MAX);
         let state = self.lock();
         let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(Vec::new()) };
         let dropped = endpoint.dropped_list.page(Seek::After(after), limit).into_iter();
-        let dropped =
-            dropped.map(|dropped| resendable(dropped.seq, &dropped.event, Some((dropped.reason, dropped.dropped_ms))));
+        let dropped = dropped
+            .map(|dropped| StoredCopy::new(dropped.seq, &dropped.event, Some((dropped.reason, dropped.dropped_ms))));
         let kept = endpoint
             .lanes
             .values()
             .flat_map(|lane| &lane.kept_payloads)
             .filter(|(seq, event)| **seq > after && !event.is_erased());
-        let mut events: Vec<_> = dropped.chain(kept.map(|(seq, event)| resendable(*seq, event, None))).collect();
-        events.sort_by_key(|event| event.seq);
+        let mut events: Vec<_> = dropped.chain(kept.map(|(seq, event)| StoredCopy::new(*seq, event, None))).collect();
+        events.sort_by_key(|copy| copy.event.seq);
         events.truncate(limit);
         Ok(events)
     }
-}
 
-fn resendable(seq: u64, event: &QueuedEvent, dropped: Option<(DropReason, u64)>) -> ResendableEvent {
-    ResendableEvent {
-        seq,
-        id: event.id.clone(),
-        event_type: event.event_type.clone(),
-        contact: event.contact,
-        received_ms: event.at_ms,
-        dropped,
+    async fn waiting_copies(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        ids: &[EventId],
+    ) -> Result<Vec<StoredCopy>> {
+        let state = self.lock();
+        let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(Vec::new()) };
+        let waiting = endpoint.lanes.values().flat_map(|lane| lane.events());
+        let copies = waiting.filter(|(_, event)| event.resend && ids.contains(&event.id));
+        let mut copies: Vec<_> = copies.map(|(seq, event)| StoredCopy::new(seq, event, None)).collect();
+        copies.sort_by_key(|copy| copy.event.seq);
+        Ok(copies)
     }
 }

@@ -18,6 +18,11 @@ declare_scripts! {
         after: u64,
         limit: usize,
     } -> OnLanes<ResendableReply>;
+
+    /// Returns their metadata, in any order.
+    ReadWaitingCopies = "waiting_copies" {
+        ids: Vec<String>,
+    } -> OnLanes<Vec<String>>;
 }
 
 arguments! {

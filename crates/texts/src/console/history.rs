@@ -411,9 +411,9 @@ texts! {
             en: format!("This leaves out {} from before {until}. Send the period until then separately.", En.events(events)),
             es: format!("Esto deja fuera {} de antes del {until}. Envía por separado el periodo anterior.", Es.events(events)),
         }
-        may_grow {
-            en: "The number can grow: waiting events may be included if they are delivered or dropped in the meantime.",
-            es: "La cifra puede aumentar: los eventos en espera pueden incluirse si se entregan o se descartan entretanto.",
+        delivered_left_out {
+            en: "An event that was delivered does not count as dropped, even if a later resend of it was dropped.",
+            es: "Un evento que ya se entregó no cuenta como descartado, aunque después se descartara un reenvío.",
         }
         older_uncounted {
             en: "These are the recently dropped events. To look for older ones, press Send again when these have been sent.",

@@ -25,6 +25,7 @@ pub fn new_replay(version: u64) -> Replay {
         matched: 2,
         resent: 0,
         gaps: Vec::new(),
+        selection: Default::default(),
         after: 0,
         until: 9,
     }

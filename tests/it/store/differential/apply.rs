@@ -417,12 +417,14 @@ impl Subject {
                 let events = history.iter().flat_map(|history| &history.events);
                 let numbers: Vec<_> = events.clone().map(|event| event.seq).filter(|seq| seq % 5 > 1).collect();
                 parts.push(text(store.waiting_among(workspace, &endpoint, &numbers).await));
+                let ids: Vec<_> = events.clone().step_by(2).map(|event| event.id.clone()).collect();
+                parts.push(text(store.waiting_copies(workspace, &endpoint, &ids).await));
                 for event in events.step_by(3) {
                     parts.push(text(store.drops_of(workspace, &endpoint, &event.id).await));
                 }
                 parts.push(text(history));
                 parts.push(text(store.history(workspace, &endpoint, 10, 3).await));
-                parts.push(text(store.resendable(workspace, &endpoint, 5, ALL).await));
+                parts.push(text(store.stored_copies(workspace, &endpoint, 5, ALL).await));
                 parts.push(text(store.kept_payloads(workspace, &endpoint, 4).await));
                 let of_endpoint = |it: &&(WorkspaceId, EndpointId, EventId)| it.0 == *workspace && it.1 == endpoint;
                 for (_, _, event) in generator.leased_events().iter().filter(of_endpoint) {

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use recadero_core::clock::millis;
+use recadero_core::store::format::FORMAT_JOINED_REPLAYS;
 use recadero_core::store::journal::Gap;
 use recadero_core::store::replays::ReplayFilter;
 
@@ -25,8 +26,6 @@ pub struct ReplayPlan {
     /// The times within the period of which events may be missing.
     pub gaps: Vec<Gap>,
     pub left_out: Option<LeftOut>,
-    /// Whether events of the period are waiting. They match as soon as they are delivered or dropped.
-    pub may_grow: bool,
 }
 
 /// Events that match and are not in a plan.
@@ -35,7 +34,7 @@ pub enum LeftOut {
     Unreadable(Problem),
     /// Any dropped events that only the archive has. Finding them takes long, so those of the store are sent first.
     Uncounted,
-    /// Those that are older than the archive. A replay of the period before this time sends them.
+    /// Those that are older than the archive, before storage format 7. A replay of the period before this time sends them.
     Older { events: u64, until_ms: u64 },
 }
 
@@ -50,22 +49,6 @@ pub(super) struct FurtherBack {
 }
 
 impl Service {
-    /// Plans a replay that starts later. Its period ends before the oldest waiting event, unless that lowers the count.
-    pub async fn propose_replay(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
-        let oldest_ms = self.endpoint(&at.workspace, &at.endpoint).await?.oldest_ms.unwrap_or(u64::MAX);
-        let plan = self.plan_replay(at, filter.clone()).await?;
-        if oldest_ms >= filter.period().end || plan.events == 0 {
-            return Ok(plan);
-        }
-        if oldest_ms > plan.filter.period().start && !plan.is_estimate && plan.left_out.is_none() {
-            let shorter = self.plan_replay(at, ReplayFilter { until_ms: Some(oldest_ms), ..filter }).await?;
-            if shorter.events == plan.events {
-                return Ok(ReplayPlan { gaps: plan.gaps, ..shorter });
-            }
-        }
-        Ok(ReplayPlan { may_grow: true, ..plan })
-    }
-
     /// Plans a replay of the events that match a filter, wherever they are kept.
     pub async fn plan_replay(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
         let mut stored = self.plan_from(at, ReplayFilter { archive: false, ..filter.clone() }).await?;
@@ -90,8 +73,12 @@ impl Service {
                 && (stored.events == 0 || self.endpoint(&at.workspace, &at.endpoint).await?.dropped.gone > 0)
         };
         if needs_archive {
-            let left_out = (older > 0).then_some(LeftOut::Older { events: older, until_ms: since_ms });
             let events = if archived.is_estimate { archived.events.max(recent) } else { archived.events };
+            if older > 0 && self.store.format() >= FORMAT_JOINED_REPLAYS {
+                let filter = ReplayFilter { archive_since_ms: Some(since_ms), ..stored.filter };
+                return Ok(ReplayPlan { filter, events: older + events, ..archived });
+            }
+            let left_out = (older > 0).then_some(LeftOut::Older { events: older, until_ms: since_ms });
             return Ok(ReplayPlan { events, left_out, ..archived });
         }
         stored.left_out = archived.is_estimate.then_some(LeftOut::Uncounted);
@@ -166,14 +153,7 @@ impl Service {
     async fn plan_from(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
         let counted = self.count_replay(&at.workspace, &at.endpoint, &filter).await?;
         let gaps = self.gaps(&at.workspace, &filter).await?;
-        Ok(ReplayPlan {
-            filter,
-            events: counted.events,
-            is_estimate: counted.is_partial,
-            gaps,
-            left_out: None,
-            may_grow: false,
-        })
+        Ok(ReplayPlan { filter, events: counted.events, is_estimate: counted.is_partial, gaps, left_out: None })
     }
 }
 
