@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use object_store::ObjectStoreExt as _;
 use recadero::archive::{Archive, Exported, Parts, Selection, Storage};
 use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
@@ -118,7 +119,10 @@ impl Simulation {
             }
             Ok(())
         };
-        archive.export(&Selection { period: 0..START_UNIX_MS + end_ms + 1, workspace: None }, &mut sink).await.unwrap();
+        let selection = Selection { period: 0..START_UNIX_MS + end_ms + 1, workspace: None };
+        if let Err(error) = archive.export(&selection, &mut sink).await {
+            self.trace.record(TraceEvent::ExportFailed { error: error.to_string() });
+        }
         rows.sort_by_key(|(number, ..)| *number);
         for (_, endpoint, row) in rows {
             let (event, outcome) = (row.event_id.to_string(), row.outcome.as_str());
@@ -128,7 +132,23 @@ impl Simulation {
             self.trace.record(event);
         }
         self.trace_states(&archive).await;
+        self.trace_loss_of_a_file(&archive, &selection).await;
         self.trace.record(TraceEvent::ArchiveExported);
+    }
+
+    /// Exports a copy of the archive that lacks one file.
+    async fn trace_loss_of_a_file(&self, intact: &Archive, selection: &Selection) {
+        let copy = self.objects.fork();
+        let files = storage::objects(&copy).await;
+        let Some((file, _)) = files.get(files.len() / 2) else { return };
+        copy.delete(&file.as_str().into()).await.unwrap();
+        let clock = Clock::new(self.store_clock.clone());
+        let harmed = self.archive(Storage::of(Arc::new(copy)), Arc::new(self.store.memory.clone()), clock, 0);
+        if let Some(records) = count_if_complete(&harmed, selection).await
+            && Some(records) != count_if_complete(intact, selection).await
+        {
+            self.trace.record(TraceEvent::LossUnnoticed { file: file.clone() });
+        }
     }
 
     async fn trace_states(&self, archive: &Archive) {
@@ -145,6 +165,19 @@ impl Simulation {
             }
         }
     }
+}
+
+/// The number of records in an export. `None` if it fails or has a gap.
+async fn count_if_complete(archive: &Archive, selection: &Selection) -> Option<usize> {
+    let mut records = 0;
+    let mut has_gap = false;
+    let mut sink = |record: Exported<'_>| {
+        has_gap |= matches!(record, Exported::Gap { .. });
+        records += 1;
+        Ok(())
+    };
+    archive.export(selection, &mut sink).await.ok()?;
+    (!has_gap).then_some(records)
 }
 
 #[async_trait]

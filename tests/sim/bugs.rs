@@ -679,6 +679,12 @@ const PATCHES: &[Patch] = &[
         wrong: "false",
     },
     Patch {
+        bug: Bug::UnlinkedFiles,
+        file: "crates/archive/src/writer.rs",
+        correct: "first.min(previous + 1)",
+        wrong: "first",
+    },
+    Patch {
         bug: Bug::ArchivesAfterDeletion,
         file: "crates/memory/src/store/append.rs",
         correct: "!workspace.is_deleted",

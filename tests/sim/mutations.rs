@@ -204,6 +204,7 @@ bugs! {
     trims_unstored TrimsUnstored 600_000_000,
     copy_not_recorded CopyNotRecorded 600_000_006,
     held_logged_as_dropped HeldLoggedAsDropped 18,
+    unlinked_files UnlinkedFiles 600_000_000,
     archived_twice ArchivedTwice 600_000_000,
     archives_after_deletion ArchivesAfterDeletion 600_000_002,
     held_event_stays HeldEventStays 58,

@@ -444,6 +444,14 @@ pub enum TraceEvent {
         event: String,
     },
     FollowerToldOfGap,
+    /// An export has failed although the storage was intact.
+    ExportFailed {
+        error: String,
+    },
+    /// Without this file, an export had fewer records and did not say so.
+    LossUnnoticed {
+        file: String,
+    },
     ArchiveExported,
     InDroppedList {
         endpoint: String,

@@ -224,6 +224,9 @@ pub enum Bug {
     /// A follower of the event log reads only the journal, although records have moved into a file.
     #[doc(hidden)]
     FollowerSkipsFiles,
+    /// A file of the archive does not say where its predecessor ends, so nobody notices the loss of that one.
+    #[doc(hidden)]
+    UnlinkedFiles,
     /// The journal does not record that an event was resent.
     #[doc(hidden)]
     CopyNotRecorded,

@@ -49,7 +49,17 @@ pub fn check(trace: &[Entry]) -> Vec<Violation> {
         .map(violation)
         .chain(check_followers(trace, at))
         .chain(check_deletions(trace, at))
+        .chain(trace.iter().filter_map(|entry| check_coverage(entry, at)))
         .collect()
+}
+
+fn check_coverage(entry: &Entry, at: usize) -> Option<Violation> {
+    let text = match &entry.event {
+        TraceEvent::ExportFailed { error } => format!("the export fails: {error}"),
+        TraceEvent::LossUnnoticed { file } => format!("an export without {file} lacks records, and does not say so"),
+        _ => return None,
+    };
+    Some(Violation { invariant: Invariant::Archive, at, text })
 }
 
 fn check_followers(trace: &[Entry], at: usize) -> Vec<Violation> {

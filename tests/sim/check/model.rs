@@ -319,6 +319,8 @@ impl Model {
             | TraceEvent::StateListed { .. }
             | TraceEvent::WrongConsequence { .. }
             | TraceEvent::FollowerToldOfGap
+            | TraceEvent::ExportFailed { .. }
+            | TraceEvent::LossUnnoticed { .. }
             | TraceEvent::ArchiveExported
             | TraceEvent::EventUnmatched { .. }
             | TraceEvent::WorkspaceSet { .. }
