@@ -3,6 +3,8 @@
 //! One binary simulates both: for one process, the same scripts get different hashes. `tests/tools/upgrade OLD NEW` runs this
 //! test with two actual releases.
 
+mod archive;
+
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
