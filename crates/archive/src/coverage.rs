@@ -90,6 +90,20 @@ fn holes(spans: &[Range<u64>], range: Range<u64>) -> Vec<Range<u64>> {
     parts
 }
 
+/// Whether a file with notes has ended in a period, and its loss might leave no hole because a later file names no predecessor.
+pub fn has_unlinked_notes(files: &[File], period: &Range<u64>) -> bool {
+    let starts = files.iter().map(|file| file.label.span().start);
+    let last_unlinked = starts.filter(|start| start.is_multiple_of(POSITIONS_PER_MS)).max().unwrap_or(0);
+    let mut earlier = files.iter().filter(|file| file.label.span().end < last_unlinked);
+    earlier.any(|file| file.label.has_notes && period.contains(&file.label.newest_ms))
+}
+
+/// Whether an erasure that was not found covers records that are still kept, and no operator has accepted a loss that may explain it.
+pub fn is_erasure_needed(erased_ms: u64, files: &[File], coverage: &Coverage) -> bool {
+    let earlier = || files.iter().filter(|file| file.label.oldest_ms <= erased_ms);
+    erased_ms >= coverage.kept_since_ms && earlier().next().is_some() && !earlier().any(File::is_stand_in)
+}
+
 /// When the records of a hole were made. After a step back of the clock, positions are ahead of the times in the files' names.
 fn period_of(positions: &Range<u64>, files: &[File], now_ms: u64) -> Gap {
     let mut since_ms = positions.start / POSITIONS_PER_MS;
@@ -143,6 +157,12 @@ impl Archive {
             began_ms: self.journal()?.archive_since_ms().unwrap_or(0),
             ..Coverage::default()
         })
+    }
+
+    /// The coverage of a partition whose status has just been read.
+    pub(crate) async fn current_coverage(&self, status: &JournalStatus) -> Result<Coverage> {
+        let listing = self.current_listing(status).await?;
+        self.coverage(status, &listing)
     }
 
     /// Compares a listing with the status of its journal, which was read before it.
@@ -202,12 +222,16 @@ impl Archive {
         Ok(gaps)
     }
 
-    /// Tells the operator of each hole, and of the name of an empty copy of notes that would stand in for its files.
+    /// Tells the operator of each hole that is not accepted.
     pub(crate) fn report_holes(&self, status: &JournalStatus, coverage: &Coverage) {
-        for Hole { positions, period, .. } in coverage.lost_records.iter().filter(|hole| !hole.is_accepted) {
-            let label = Label::new(positions.start..=positions.end - 1, period.since_ms, period.until_ms);
-            let stand_in = format!("{}/{}", self.folder(status.partition), label.name_of_copy());
-            self.report(ArchiveWork::Read, &Error::Hole { period: *period, stand_in });
+        for hole in coverage.lost_records.iter().filter(|hole| !hole.is_accepted) {
+            self.report(ArchiveWork::Read, &self.error_of_hole(status, hole));
         }
+    }
+
+    /// The error names an empty copy of notes that would stand in for the hole's files.
+    pub(crate) fn error_of_hole(&self, status: &JournalStatus, Hole { positions, period, .. }: &Hole) -> Error {
+        let label = Label::new(positions.start..=positions.end - 1, period.since_ms, period.until_ms);
+        Error::Hole { period: *period, stand_in: format!("{}/{}", self.folder(status.partition), label.name_of_copy()) }
     }
 }

@@ -62,6 +62,12 @@ impl WriteRule {
     }
 }
 
+/// Whether a journal can wait until any deliverer has had time to write it, without a risk to the buffer.
+pub fn can_wait_for_others(journal: &JournalStatus, policy: &ArchivePolicy, partitions: u16) -> bool {
+    journal.lag_ms() < millis(policy.interval) + 2 * OVERDUE_MS
+        && journal.bytes < policy.buffer_bytes / u64::from(partitions)
+}
+
 /// Whether a partition's files have to be cleaned. Each partition has its own time for that, whenever it was last done.
 pub fn is_pass_due(partition: Partition, partitions: u16, cleaned_ms: u64, now_ms: u64) -> bool {
     let period_ms = millis(ERASURE_DEADLINE) - PASS_MS;

@@ -54,6 +54,19 @@ pub enum Error {
         /// The path of a file by which an operator accepts the loss.
         stand_in: String,
     },
+    /// No file has an erasure that the store has given to the archive.
+    #[doc(hidden)]
+    #[error(
+        "the archive lacks the file with an erasure of workspace {workspace} at {}, so its earlier records are hidden; bring \
+         the file back, or repeat the workspace's erasures of that day",
+        rfc3339(*at_ms)
+    )]
+    LostErasure {
+        /// Its id.
+        workspace: String,
+        /// The time of the erasure.
+        at_ms: u64,
+    },
     /// An entry of a readable file cannot be decoded.
     #[error("the archive has an entry that this release cannot read")]
     Entry,

@@ -13,7 +13,7 @@ use recadero_core::store::records::Attempt;
 use crate::Archive;
 use crate::damage::PassedOver;
 use crate::entries::{Key, Kind, position_of, workspace_of};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::files::{File, last_position, overlapping};
 use crate::table::{Bounds, Entry, Scan};
 use crate::view::Privacies;
@@ -71,6 +71,8 @@ struct Progress {
     interrupted: Vec<(u64, Bytes)>,
     privacies: Privacies,
     passed_over: PassedOver,
+    /// Why records were left out, unless a file is damaged.
+    loss: Option<Error>,
 }
 
 impl Progress {
@@ -82,11 +84,12 @@ impl Progress {
 }
 
 impl Archive {
-    /// Passes each record once to `sink`, partition by partition and file by file. A damaged file counts as a gap, and
-    /// is the error at the end.
+    /// Passes each record once to `sink`, partition by partition and file by file. A damaged or missing file counts as a
+    /// gap, and is the error at the end unless its loss is accepted.
     pub async fn export(&self, selection: &Selection, sink: &mut Sink<'_>) -> Result<()> {
         self.require_identity_or_empty_store().await?;
         let mut is_incomplete = false;
+        let mut loss = None;
         let own = selection.workspace.as_ref().map(|workspace| Partition::of(workspace, self.parts.partitions));
         for partition in self.partitions().filter(|partition| own.is_none_or(|own| own == *partition)) {
             let status = self.status(partition).await?;
@@ -102,6 +105,7 @@ impl Archive {
                 }
             };
             is_incomplete |= progress.passed_over.has_any();
+            loss = loss.or(progress.loss);
             for gap in gaps.into_iter().chain(progress.passed_over.gaps()) {
                 sink(Exported::Gap { partition, gap })?;
             }
@@ -109,7 +113,7 @@ impl Archive {
         }
         match self.damaged.any_error() {
             Some(error) if is_incomplete => Err(error),
-            _ => Ok(()),
+            _ => loss.map_or(Ok(()), Err),
         }
     }
 
@@ -133,6 +137,13 @@ impl Archive {
             }
         }
         let coverage = self.coverage(status, &listing)?;
+        // A hole after the period matters if its erasures have hidden records.
+        let has_hidden = progress.loss.is_some();
+        for hole in &coverage.lost_records {
+            if !hole.is_accepted && (has_hidden || hole.period.touches(&bounds.period)) {
+                progress.loss = Some(self.error_of_hole(status, hole));
+            }
+        }
         self.missing((status, &listing.files, &coverage), &bounds.period, selection.workspace.as_ref()).await
     }
 
@@ -151,6 +162,8 @@ impl Archive {
                 let (privacy, hidden_until_ms) = progress.privacies.of(self, &key).await?;
                 if entry.at_ms <= *hidden_until_ms {
                     progress.passed_over.add(bounds.period.start, *hidden_until_ms);
+                    let workspace = workspace_of(&key).to_owned();
+                    progress.loss = Some(Error::LostErasure { workspace, at_ms: *hidden_until_ms });
                 } else if let Some(entry) = privacy.apply(entry)?
                     && let Some(record) = exported(&entry)?
                 {

@@ -7,6 +7,7 @@ use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::observe::telemetry::ArchiveWork;
 use tokio::time::Instant;
 
+use crate::coverage::has_unlinked_notes;
 use crate::due::is_pass_due;
 use crate::entries::{Key, Kind, workspace_of};
 use crate::error::{Error, Result};
@@ -131,12 +132,16 @@ impl Archive {
         self.check_identity().await?;
         let status = self.status(partition).await?;
         let now_ms = self.now_ms(&status);
+        let listing = self.list_anew(&status).await?;
+        let missing_end = self.coverage(&status, &listing)?.missing_end;
+        let mut files = listing.files.to_vec();
         let is_pass = match pass {
             Pass::Later => false,
+            // Once the erased data has left the files, the loss of an erasure shows nothing.
+            Pass::IfDue if has_unlinked_notes(&files, &(status.cleaned_ms..now_ms)) => true,
             Pass::IfDue => is_pass_due(partition, self.parts.partitions, status.cleaned_ms, now_ms),
             Pass::Forced => true,
         };
-        let mut files = self.list_anew(&status).await?.files.to_vec();
         cleaned.files += files.len() as u64;
         let retained_since_ms = if pass == Pass::Forced { 0 } else { self.retained_since_ms(&status) };
         let expired: Vec<_> = files.extract_if(.., |file| file.label.newest_ms < retained_since_ms).collect();
@@ -174,6 +179,10 @@ impl Archive {
             return Err(error);
         }
         if is_pass {
+            if let Some(hole) = missing_end {
+                // This may be an outdated copy, and then the archive itself still needs its pass.
+                return Err(self.error_of_hole(&status, &hole));
+            }
             self.journal()?.note_cleaned(partition, now_ms).await?;
         }
         Ok(())

@@ -43,6 +43,7 @@ mod tail;
 mod view;
 mod writer;
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -122,6 +123,8 @@ pub struct Archive {
     plans: PlansByType,
     /// The number of files that this process has begun.
     files: AtomicU64,
+    /// The last position that this process has written in each partition.
+    written: Mutex<BTreeMap<Partition, u64>>,
 }
 
 impl Archive {
@@ -141,6 +144,7 @@ impl Archive {
             plans: PlansByType::new(&event_types, Policy::default().plans),
             event_types,
             files: AtomicU64::new(0),
+            written: Mutex::default(),
         }
     }
 

@@ -28,6 +28,8 @@ pub struct Privacy {
     logs: Arc<BTreeMap<String, ErasedLog>>,
     /// The time of the last erasure of events.
     events_until_ms: u64,
+    /// The time of the last erasure of any kind.
+    pub erased_ms: u64,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -42,6 +44,7 @@ impl Privacy {
     pub fn with(mut self, mut erasures: Vec<Erasure>) -> Self {
         erasures.sort_by_key(|erasure| erasure.at_ms);
         for Erasure { at_ms, subject } in erasures {
+            self.erased_ms = self.erased_ms.max(at_ms);
             match subject {
                 Erased::Workspace => self.all_until_ms = self.all_until_ms.max(at_ms),
                 Erased::Retention(replaced) => self.restrict(replaced, at_ms),

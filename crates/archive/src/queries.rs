@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::ArchiveWork;
 use recadero_core::store::archive::{self, ArchivedAttempts, ArchivedEvent, AttemptQuery, Counted};
@@ -112,6 +112,15 @@ impl archive::Archive for Archive {
     async fn gaps(&self, workspace: &WorkspaceId, period: Range<u64>) -> store::Result<Vec<Gap>> {
         let period = &period;
         self.answer(workspace, |view| async move { view.expected_gaps(period).await }).await
+    }
+
+    async fn last_hole(&self, workspace: &WorkspaceId) -> store::Result<Option<Gap>> {
+        let read = async {
+            self.check_identity().await?;
+            let status = self.status(Partition::of(workspace, self.parts.partitions)).await?;
+            Ok(self.current_coverage(&status).await?.lost_records.last().map(|hole| hole.period))
+        };
+        self.within_limits(&self.reads, workspace, read).await
     }
 }
 

@@ -13,6 +13,7 @@ use futures_util::future::join3;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::observe::telemetry::ArchiveWork;
 use recadero_core::store::StoreError;
 use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::queued_event::QueuedEvent;
@@ -21,7 +22,7 @@ use tokio::time::Instant;
 pub use self::lookups::{Lookup, in_batches};
 pub use self::walk::{EXAMINED_EVENTS_MAX, Walk, Wanted};
 use crate::Archive;
-use crate::coverage::Coverage;
+use crate::coverage::{Coverage, is_erasure_needed};
 use crate::damage::PassedOver;
 use crate::entries::{Key, position_of, workspace_of};
 use crate::error::{Error, Result};
@@ -119,8 +120,14 @@ impl Archive {
         // The store knows when the workspace has last erased, unless it has lost that, or never wrote these files.
         let latest_ms = if status.trims == 0 { u64::MAX } else { erased_ms.max(status.set_back_ms) };
         let may_have_erasures = |period: &&Gap| period.since_ms <= latest_ms;
-        let hidden_until_ms =
+        let mut hidden_until_ms =
             unreadable.iter().filter(may_have_erasures).map(|period| period.until_ms).max().unwrap_or(0);
+        // The loss of a file of a release up to 0.3.0 leaves no hole, but it shows if the file had the last erasure.
+        let lacks_last_erasure = erased_ms >= since_ms && privacy.erased_ms < erased_ms;
+        if lacks_last_erasure && hidden_until_ms == 0 && is_erasure_needed(erased_ms, &files, &coverage) {
+            hidden_until_ms = erased_ms;
+            self.report(ArchiveWork::Read, &Error::LostErasure { workspace: workspace.to_string(), at_ms: erased_ms });
+        }
         let privacy = privacy.under(retention, self.now_ms(&status));
         let passed_over = PassedOver::default();
         Ok(View {

@@ -9,14 +9,14 @@ use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::format::FORMAT_EVENT_LOG;
 use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
 
-use crate::due::WriteRule;
+use crate::due::{WriteRule, can_wait_for_others};
 use crate::entries::{add_record, is_revision, workspace_of};
 use crate::error::{Error, Result};
 use crate::files::{Label, last_position};
 use crate::notes::FileWriter;
 use crate::privacy::Privacy;
 use crate::table::Entry;
-use crate::{Archive, Owner};
+use crate::{Archive, Owner, lock};
 
 /// How often the journals are looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -141,6 +141,9 @@ impl Archive {
     /// Stores the first records of a journal in a file, and trims it. Returns whether more records follow.
     async fn write_segment(&self, partition: Partition) -> Result<bool> {
         let store = self.journal()?;
+        if self.leaves_to_others(&self.status(partition).await?).await {
+            return Ok(false);
+        }
         let mut part = store.read_journal(partition).await?;
         let Some(segment) = Segment::of(&mut part, self.parts.store.format()).await? else { return Ok(part.has_more) };
         let position = *segment.label.positions.end();
@@ -151,12 +154,25 @@ impl Archive {
             writer.push(entry).await?;
         }
         writer.finish().await?;
+        lock(&self.written).insert(partition, position);
         store.trim_journal(partition, &part, position).await?;
         self.parts.telemetry.emit(&TelemetryEvent::Archived { records: segment.records });
         if segment.unreadable > 0 {
             self.parts.telemetry.emit(&TelemetryEvent::ArchiveLost { partition, records: segment.unreadable });
         }
         Ok(part.has_more)
+    }
+
+    /// Whether this process lacks a partition's newest file, and leaves the journal to a deliverer that has it. If none takes the
+    /// journal in time, the file is probably lost, and waiting would lose further records.
+    async fn leaves_to_others(&self, status: &JournalStatus) -> bool {
+        let written = lock(&self.written).get(&status.partition).copied().unwrap_or(0);
+        if written >= status.filed_position() || !can_wait_for_others(status, &self.parts.policy, self.parts.partitions)
+        {
+            return false;
+        }
+        // A listing that fails must not keep records from being stored.
+        self.current_coverage(status).await.is_ok_and(|coverage| coverage.missing_end.is_some())
     }
 
     /// Where a segment begins whose first record has this position: directly behind the previous file, if there is one.

@@ -11,6 +11,8 @@ promises! {
     a_process_with_an_outdated_copy_keeps_the_cursor_and_shows_nothing_that_was_erased,
     records_in_the_store_are_served_without_the_storage_after_an_erasure_and_a_neighbour_s_cut,
     a_neighbour_s_large_events_leave_a_workspace_s_log_whole,
+    a_deliverer_without_the_newest_file_writes_only_if_no_other_one_does,
+    attempts_are_incomplete_where_a_gap_may_have_had_some,
 }
 
 /// An endpoint with the events `h0-0` to `h3-0`, each in the file of its hour.
@@ -86,6 +88,8 @@ async fn a_lost_file_hides_what_its_erasures_may_cover_until_the_operator_accept
     it.delete_object(&name).await;
     assert_eq!(ids(&it.all(EVENTS).await), ["h3-0"]);
 
+    assert!(!it.try_export().await.1);
+
     let failure = it.failures().pop().unwrap();
     it.put_object(failure.split_once("create the empty file ").unwrap().1, Vec::new()).await;
     for _ in 0..2 {
@@ -93,6 +97,7 @@ async fn a_lost_file_hides_what_its_erasures_may_cover_until_the_operator_accept
         let page = it.get(EVENTS).await.body;
         assert_eq!(ids(page["data"].as_array().unwrap()), ["h3-0", "h1-0"]);
         assert!(page["gaps"].is_array(), "{page}");
+        assert!(it.export().await.contains("Gap {"));
         let unknown = it.get(&format!("{EVENTS}/h2-0")).await.problem();
         assert!(unknown.starts_with("404 ") && unknown.contains("gaps"), "{unknown}");
         it.after(DAY).await.keep_house().await;
@@ -188,4 +193,55 @@ async fn a_sequence_that_lacks_a_number_in_a_gap_is_incomplete() {
     it.after(8 * DAY).await;
     assert_eq!(it.get(&format!("{endpoint}/sequence")).await.body["incomplete"], true);
     assert_eq!(it.get(&format!("{endpoint}/sequence?limit=2")).await.body["incomplete"], Value::Null);
+}
+
+async fn attempts_are_incomplete_where_a_gap_may_have_had_some(kind: StoreKind) {
+    let (it, endpoint) = with_four_files(kind).await;
+    it.deliver_new(&endpoint, names("lost", 0..1)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    let is_incomplete =
+        async |query: &str| it.get(&format!("{endpoint}/attempts?{query}")).await.body["incomplete"] == true;
+    assert!(!is_incomplete("").await, "the store still has the row");
+    it.after(8 * DAY).await;
+    assert!(is_incomplete("").await, "the newest row is lost");
+
+    it.deliver_new(&endpoint, names("later", 0..3)).await;
+    it.after(8 * DAY).await;
+    for query in ["", "outcome=failed", "event_id=lost-0"] {
+        assert!(is_incomplete(query).await, "{query}");
+    }
+    for query in ["limit=2", "since=2026-01-02", "until=2026-01-01T03:30:00Z"] {
+        assert!(!is_incomplete(query).await, "{query}");
+    }
+    let younger = it.endpoint().await;
+    assert_eq!(it.get(&format!("{younger}/attempts")).await.body["incomplete"], Value::Null);
+}
+
+#[tokio::test]
+async fn reach_claims_neither_a_missing_file_nor_files_that_cannot_be_listed() {
+    let (mut it, endpoint) = with_four_files(StoreKind::Memory).await;
+    it.delete_object(&it.objects().await[2].0).await;
+    it.after(8 * DAY).await.deliver_new(&endpoint, names("new", 0..2)).await;
+    let path = format!("{endpoint}/attempts?limit=1");
+    let reach = it.get(&path).await.body["reach"].clone();
+    assert_eq!(reach["archive"]["gap"]["until"], "2026-01-01T02:00:00.000Z");
+    assert_eq!(reach["complete_since"], "2026-01-01T02:00:00.001Z");
+    it.restart().await;
+    it.set_away(true);
+    assert_eq!(it.get(&path).await.body["reach"]["complete_since"], "2026-01-09T04:00:00.000Z");
+}
+
+async fn a_deliverer_without_the_newest_file_writes_only_if_no_other_one_does(kind: StoreKind) {
+    let (mut it, endpoint) = with_four_files(kind).await;
+    let outdated = it.snapshot();
+    it.deliver_new(&endpoint, names("moved", 0..1)).await;
+    it.after(SECOND).await.deliver_new(&endpoint, names("next", 0..1)).await;
+    it.restart_with_storage(outdated).await;
+
+    // After 80 seconds, any other deliverer would write the journal.
+    it.after(90 * SECOND).await.after(10 * SECOND).await;
+    assert!(!it.has_text("next-0").await);
+    assert!(it.failures().pop().unwrap().contains("correct RECADERO_ARCHIVE_URL"));
+    assert!(it.archive.clean(&|_| {}).await.is_err(), "cleaning a copy does not clean the archive");
+    assert!(it.after(SECOND).await.has_text("next-0").await);
 }

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use recadero_core::clock::millis;
+use recadero_core::store::journal::POSITIONS_PER_MS;
 use serde_json::Value;
 
-use super::fixture::{Archived, DAY, HOUR, ids, names};
+use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, ids, names};
 use crate::service::StoreKind;
 
 promises! {
@@ -106,4 +108,50 @@ async fn the_next_owner_of_an_id_does_not_see_the_audit_log_of_the_previous_one(
     let page = it.send_as(&it.token("acme", true).await, "GET", path, "").await.body;
     assert!(own.ends_with(page["data"][0]["endpoint"].as_str().unwrap()) && page["data"][1].is_null(), "{page}");
     assert_eq!(it.all(path).await.len(), 2, "administrators see both");
+}
+
+/// Three files, of which the second has an erasure for the first. Like those of 0.3.0, they name no predecessor.
+async fn with_unlinked_files() -> Archived {
+    let it = Archived::start(StoreKind::Memory).await;
+    let endpoint = it.endpoint().await;
+    it.pass(SECOND);
+    it.store.journal().unwrap().note_cleaned(it.partition(), millis(it.api.clock.unix())).await.unwrap();
+    it.deliver_new(&endpoint, [names("ana", 0..1), names("bo", 0..1)].concat()).await;
+    it.after(SECOND).await.delete(ERASE).await;
+    it.after(SECOND).await.deliver_new(&endpoint, names("later", 0..1)).await;
+    for (path, content) in it.after(SECOND).await.objects().await {
+        let (folder, name) = path.rsplit_once('/').unwrap();
+        let (_, rest) = name.split_once('-').unwrap();
+        let oldest_ms: u64 = rest.split('-').nth(1).unwrap().parse().unwrap();
+        it.delete_object(&path).await;
+        it.put_object(&format!("{folder}/{:016x}-{rest}", oldest_ms * POSITIONS_PER_MS), content).await;
+    }
+    it
+}
+
+#[tokio::test]
+async fn the_loss_of_an_earlier_release_s_file_with_the_last_erasure_shows_nothing_that_was_erased() {
+    let it = with_unlinked_files().await;
+    for (name, _) in it.objects().await.iter().filter(|(name, _)| name.contains("-sn")) {
+        it.delete_object(name).await;
+    }
+    let page = it.get(EVENTS).await.body;
+    assert!(ids(page["data"].as_array().unwrap()) == ["later-0"] && page["incomplete"] == true, "{page}");
+    assert!(it.failures().pop().unwrap().contains("an erasure of workspace acme"));
+    let (export, has_succeeded) = it.try_export().await;
+    assert!(!has_succeeded && !export.contains("body of ana"), "{export}");
+
+    it.delete(ERASE).await;
+    assert_eq!(ids(&it.all(EVENTS).await), ["later-0", "bo-0"]);
+}
+
+#[tokio::test]
+async fn the_erasures_in_an_earlier_release_s_files_do_not_wait_for_the_weekly_pass() {
+    let it = with_unlinked_files().await;
+    it.keep_house().await;
+    assert!(!it.has_text("body of ana").await && it.has_text("body of bo").await);
+
+    it.delete("/v1/workspaces/acme/contacts/of-bo-0/data").await;
+    it.after(SECOND).await.keep_house().await;
+    assert!(it.has_text("body of bo").await, "a new erasure causes no further pass");
 }

@@ -62,7 +62,9 @@ async fn the_rest_answers_and_says_that_it_is_incomplete_and_the_erasures_have_a
     for (path, _) in damaged {
         std::fs::remove_file(path).unwrap();
     }
-    let events = it.export(&["--workspace", "w"]).await.into_iter().filter(|line| line["kind"] == "event");
+    let (status, output) = it.run(&["archive", "export", "--workspace", "w"], &[]).await;
+    assert!(status == 1 && output.contains("lacks files"), "{output}");
+    let events = lines(&output).filter(|line| line["kind"] == "event");
     assert_eq!(events.count(), 3, "the copy outlasts its file");
 }
 

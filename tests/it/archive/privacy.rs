@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use recadero_core::store::journal::Erased;
+use recadero_core::store::journal::{ERASURES_BYTES_MAX, Erased};
 use serde_json::{Value, json};
 
 use super::{Archived, files};
+use crate::faults::installation::metric;
 use crate::rig::recadero::Process;
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::{TIMEOUT, storage, until};
@@ -137,4 +138,34 @@ async fn the_erasures_of_a_workspace_share_one_key_with_and_without_endpoints() 
         }
     }
     assert_eq!(keys.len(), 1);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn while_the_archive_is_off_receipts_say_what_else_was_erased_and_that_an_id_may_be_wrong() {
+    let mut it = Archived::start(&[("RECADERO_PARTITIONS", "1")]).await;
+    it.with_events("w", &Receiver::ok().await, 1).await;
+    let api = it.service.start_another(&[("RECADERO_ROLES", "api"), ("RECADERO_PARTITIONS", "1")]).await;
+    it.service.process.term(TIMEOUT).await;
+    let erase = async || api.api("DELETE", "/v1/workspaces/w/contacts/1/data", None).await;
+    until("the API takes the archive to be off", TIMEOUT, async || erase().await.1["archive_deadline"].is_null()).await;
+    assert_eq!(erase().await.1["archive_erased"], Value::Null);
+
+    // Stands for thousands of erasures, long ago.
+    let line = format!("1 {}\n", json!(Erased::Attempts(Default::default())));
+    let lines = line.repeat(ERASURES_BYTES_MAX.div_ceil(line.len()));
+    let redis = &it.service.redis;
+    redis.cli(&["HSET", &it.keys("*:erasures").await[0], "w", &lines]).await;
+    let (status, problem) = erase().await;
+    assert!(status == 429 && problem.to_string().contains("whole archived history"), "{problem}");
+    assert_eq!(metric(&api, "archive_errors_total", "clean").await, 1.0);
+
+    redis.cli(&["HSET", &it.keys("*:workspace:w").await[0], "erasure_refused_ms", "2"]).await;
+    assert_eq!(erase().await.1["archive_erased"], true);
+    let (_, audit) = api.api("GET", "/v1/audit?workspace=w", None).await;
+    assert_eq!(audit["data"][0]["fields"], json!(["archive_erased"]));
+
+    let (_, receipt) = api.api("DELETE", "/v1/workspaces/mistyped", None).await;
+    assert!(receipt["note"].as_str().unwrap().contains("check its id"), "{receipt}");
+    assert_eq!(api.api("DELETE", "/v1/workspaces/w", None).await.1["note"], Value::Null);
 }

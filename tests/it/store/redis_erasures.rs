@@ -41,9 +41,9 @@ async fn an_archive_that_stays_off_neither_blocks_erasures_for_ever_nor_misses_o
     let journals = fixture.server().cli(&["KEYS", "*:journal"]).await;
     assert_ne!(journals, redis::Value::Array(Vec::new()), "the records of other workspaces stay");
     fixture.advance(HOUR);
-    for _ in 0..3 {
+    for expected in [Marked::Widened, Marked::Recorded, Marked::Widened] {
         fixture.advance(MINUTE);
-        assert_eq!(mark_large(&off).await, Marked::Recorded);
+        assert_eq!(mark_large(&off).await, expected);
     }
     let (waiting, _) = off.waiting_erasures(&ws("w")).await.expect("waiting_erasures");
     assert_eq!(waiting.len(), 1);

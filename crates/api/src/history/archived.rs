@@ -4,6 +4,7 @@
 //! is an error instead, so that nobody takes it for the truth. A damaged file only makes answers incomplete.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
@@ -16,6 +17,9 @@ use recadero_core::store::records::{Attempt, Endpoint};
 use crate::history::attempts::Filter;
 use crate::{Problem, Service};
 
+/// How long the reach of a log waits for the storage. The rows that come with it may all be from the store.
+const REACH_TIME_MAX: Duration = Duration::from_secs(1);
+
 /// Some rows of an endpoint's log, newest first.
 pub struct LogPart {
     pub rows: Vec<Attempt>,
@@ -23,6 +27,8 @@ pub struct LogPart {
     pub next: Option<u64>,
     /// Whether rows may be missing, because the archive cannot be read.
     pub is_incomplete: bool,
+    /// The latest gap of the archive that may have had rows of this part.
+    pub gap: Option<Gap>,
     /// Whether the search has reached its bound before it had enough rows.
     pub has_stopped_early: bool,
 }
@@ -75,6 +81,7 @@ impl Service {
         let mut rows = self.attempts(workspace, endpoint, filter, before, limit + 1).await?;
         let mut examined_until = None;
         let mut is_incomplete = false;
+        let mut gap = None;
         let mut has_stopped_early = false;
         if let Some(archive) = self.archive()
             && !(filter.matches_all() && is_whole(&rows, before, limit) && !self.was_set_back(workspace).await?)
@@ -91,9 +98,18 @@ impl Service {
                 Ok(archived) => {
                     examined_until = archived.examined_until;
                     is_incomplete = archived.is_incomplete;
+                    let is_start_known = before.is_some() || !rows.is_empty();
                     rows = merge_attempts(rows, archived.rows);
                     rows.retain(|row| row.number >= examined_until.unwrap_or(0));
                     has_stopped_early = examined_until.is_some() && rows.len() < limit;
+                    gap = archived.gap;
+                    if let Some(Gap { until_ms, .. }) = gap
+                        && is_unbroken(&rows[..rows.len().min(limit + 1)], before, limit)
+                        && (is_start_known && filter.matches_all() || until_ms < rows[0].at_ms)
+                    {
+                        // The numbers show that the gap has cost this part no row.
+                        gap = None;
+                    }
                 }
                 Err(error) if rows.is_empty() => return Err(error.into()),
                 Err(_) => {
@@ -109,7 +125,7 @@ impl Service {
             rows.retain(|row| row.number >= lowest);
             examined_until = rows.last().map(|row| row.number);
         }
-        Ok(LogPart { rows, next: examined_until, is_incomplete, has_stopped_early })
+        Ok(LogPart { rows, next: examined_until, is_incomplete, gap, has_stopped_early })
     }
 
     /// Returns the events with the `limit` numbers above `after`, of any age, and whether some may be missing.
@@ -151,6 +167,21 @@ impl Service {
         }))
     }
 
+    /// Makes missing files the gap of a reach, unless it has a later one. Returns the time from which the reach is certain: if
+    /// the storage does not answer, that holds only for the journal.
+    async fn check_files(&self, workspace: &WorkspaceId, reach: &mut ArchiveReach) -> u64 {
+        let Some(archive) = self.archive() else { return reach.until_ms };
+        let Ok(Ok(hole)) = tokio::time::timeout(REACH_TIME_MAX, archive.last_hole(workspace)).await else {
+            return reach.until_ms;
+        };
+        if let Some(hole) = hole
+            && hole.until_ms >= reach.gap.map_or(reach.since_ms, |gap| gap.until_ms)
+        {
+            reach.gap = Some(Gap { since_ms: hole.since_ms.max(reach.since_ms), ..hole });
+        }
+        reach.since_ms
+    }
+
     /// How far back an endpoint's log reaches, and the archive's part in that.
     pub async fn reach(
         &self,
@@ -158,8 +189,9 @@ impl Service {
         endpoint: &Endpoint,
     ) -> Result<(LogReach, Option<ArchiveReach>), Problem> {
         let mut log = self.store.log_reach(workspace, &endpoint.id).await?;
-        let Some(archive) = self.archive_reach(workspace).await? else { return Ok((log, None)) };
-        let created_ms = if endpoint.config.has_restored_id { 0 } else { endpoint.config.created_ms };
+        let Some(mut archive) = self.archive_reach(workspace).await? else { return Ok((log, None)) };
+        let checked_since_ms = self.check_files(workspace, &mut archive).await;
+        let created_ms = start_of_log_ms(endpoint);
         let is_young = created_ms + millis(self.policy.limits.log_age) > self.now_ms();
         if log == LogReach::default() && is_young && !self.was_set_back(workspace).await? {
             // It never had a row.
@@ -167,19 +199,28 @@ impl Service {
         }
         let since_ms = archive.since_ms.max(created_ms);
         log.oldest_ms = Some(log.oldest_ms.unwrap_or(u64::MAX).min(since_ms));
-        let archived_ms = since_ms.max(archive.gap.map_or(0, |gap| gap.until_ms + 1));
+        let archived_ms = since_ms.max(checked_since_ms).max(archive.gap.map_or(0, |gap| gap.until_ms + 1));
         log.complete_since_ms = Some(log.complete_since_ms.unwrap_or(u64::MAX).min(archived_ms));
         Ok((log, Some(archive)))
     }
 }
 
+/// No row of an endpoint is older than this.
+pub(crate) fn start_of_log_ms(endpoint: &Endpoint) -> u64 {
+    if endpoint.config.has_restored_id { 0 } else { endpoint.config.created_ms }
+}
+
 /// Whether these rows of the store fill a page or reach the first row, with none missing or shortened.
 fn is_whole(rows: &[Attempt], before: Option<u64>, limit: usize) -> bool {
+    is_unbroken(rows, before, limit) && rows.iter().all(|attempt| !attempt.row.is_summary())
+}
+
+/// Whether these rows fill a page or reach the first row, and their numbers are consecutive.
+fn is_unbroken(rows: &[Attempt], before: Option<u64>, limit: usize) -> bool {
     let (Some(first), Some(last)) = (rows.first(), rows.last()) else { return false };
     before.is_none_or(|before| before == first.number + 1)
         && first.number - last.number + 1 == rows.len() as u64
         && (rows.len() > limit || last.number == 1)
-        && rows.iter().all(|attempt| !attempt.row.is_summary())
 }
 
 /// Each row once, newest first. The archive has the whole row where the store has kept a summary.

@@ -19,7 +19,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 pub use self::filter::{FILTER_PARAMS, Filter, OUTCOMES, StatusFilter, time_span};
-use crate::history::archived::ArchiveReach;
+use crate::history::archived::{ArchiveReach, start_of_log_ms};
 use crate::request::page::{PageParams, Params, TimeSpanParams, encode_cursor};
 use crate::request::path::EndpointPath;
 use crate::{Problem, Service};
@@ -150,7 +150,7 @@ pub struct AttemptPage {
     pub next_cursor: Option<String>,
     /// How far back the log reaches, whatever the filters and the page.
     pub reach: ReachView,
-    /// Present and true if older attempts may be missing, because the archive or one of its files cannot be read.
+    /// Present and true if attempts may be missing, because the archive has a gap or cannot be read in full.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
     /// Present and true if the search has stopped before the page was full. Continue with `next_cursor`.
@@ -274,7 +274,7 @@ pub async fn list(
         data: part.rows.into_iter().map(|row| AttemptView::new(row, &policy)).collect(),
         next_cursor: part.next.map(|number| encode_cursor(&number.to_string())),
         reach: ReachView::new(reach, archive),
-        incomplete: part.is_incomplete,
+        incomplete: part.is_incomplete || part.gap.is_some_and(|gap| gap.until_ms >= start_of_log_ms(&endpoint)),
         stopped_early: part.has_stopped_early,
     }))
 }

@@ -13,7 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use recadero_core::clock::{millis, rfc3339};
 use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId, fnv1a};
-use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::archive::ERASURE_DEADLINE;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition};
 use recadero_core::store::event_log::EventQuery;
@@ -25,7 +25,7 @@ use utoipa::ToSchema;
 
 use crate::request::page::Params;
 use crate::request::path::ContactPath;
-use crate::{Code, Problem, Service};
+use crate::{Code, Problem, Service, audit};
 
 /// The number of steps that a request may take. An endpoint with little data takes one.
 pub const STEPS_MAX: usize = 1_000;
@@ -38,6 +38,12 @@ const LOOKUP_TIME_MAX: Duration = Duration::from_secs(3);
 
 const WHY_NOTHING_MATCHED: &str = "The data may have expired or been erased before. An event that was published with a \
     `contact_id` belongs to that contact, and not to the `contact.id` of its body";
+
+const WHY_HISTORY_IS_AT_RISK: &str = "too many erasures wait for the archive, which is off. Unless the operator turns it on, \
+    an erasure that is requested an hour after the first refusal erases the workspace's whole archived history";
+
+/// The field by which an audit entry says that this has happened.
+const ARCHIVE_ERASED: &str = "archive_erased";
 
 /// What was erased.
 #[derive(Serialize, ToSchema)]
@@ -61,6 +67,10 @@ pub struct ErasureReceipt {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     archive_deadline: Option<String>,
+    /// Present and true if the workspace's whole archived history was erased, because too many erasures waited for an archive
+    /// that is off.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub archive_erased: bool,
     /// The `cursor` of the request that continues the erasure. Null if it is complete.
     pub next_cursor: Option<String>,
     /// Present if the erasure has counted nothing. It says why that can be.
@@ -140,9 +150,10 @@ impl Service {
         let contacts = ContactHash::of_typed(contact);
         let mut endpoints = self.store.endpoints(workspace).await?;
         endpoints.sort_by(|one, other| one.id.cmp(&other.id));
+        let mut marks = Vec::new();
         if from.is_none() {
             // From here on, no replay brings back what the steps erase.
-            self.erase_archived_events(workspace, &contacts).await?;
+            marks.extend(self.erase_archived_events(workspace, &contacts).await?);
         }
         let parts =
             (0..endpoints.len() * contacts.len()).map(|at| (&endpoints[at / contacts.len()], at % contacts.len()));
@@ -168,17 +179,17 @@ impl Service {
         }
         if from.is_none() || next_cursor.is_none() {
             // This includes what was recorded during the steps.
-            self.erase_archived_events(workspace, &contacts).await?;
+            marks.extend(self.erase_archived_events(workspace, &contacts).await?);
             for contact in &contacts {
                 let logs = endpoints.iter().map(|it| (listed_as(it), contact.keyed(it.config.contact_key)));
-                self.mark_erased(workspace, Erased::Attempts(logs.collect())).await?;
+                marks.push(self.mark_erased(workspace, Erased::Attempts(logs.collect())).await?);
             }
         }
         let events = erased.waiting_events + erased.payloads + erased.dropped_events;
         let (attempts, is_complete) = (erased.attempts, next_cursor.is_none());
         self.telemetry.emit(&TelemetryEvent::ContactErased { workspace, events, attempts, is_complete });
         let has_counted_nothing = from.is_none() && is_complete && events + attempts == 0;
-        let place = if self.archive_deadline_ms().is_some() {
+        let place = if marks.iter().any(|mark| *mark != Marked::Unneeded) {
             " outside the archive, whose data is erased uncounted"
         } else {
             ""
@@ -192,6 +203,7 @@ impl Service {
             dropped_events: erased.dropped_events,
             attempts: erased.attempts,
             archive_deadline: self.archive_deadline_ms().map(rfc3339),
+            archive_erased: marks.contains(&Marked::Widened),
             next_cursor,
         })
     }
@@ -222,15 +234,24 @@ impl Service {
         self.store.journal().map(|_| self.now_ms() + millis(ERASURE_DEADLINE))
     }
 
-    /// Hides something in the archive, and has it removed from the files. Returns whether an archive may have had it.
-    pub(crate) async fn mark_erased(&self, workspace: &WorkspaceId, subject: Erased) -> Result<bool, Problem> {
-        match self.store.mark_erased(workspace, &subject).await? {
-            Marked::Recorded => {
+    /// Hides something in the archive, and has it removed from the files. A refusal is an error.
+    pub(crate) async fn mark_erased(&self, workspace: &WorkspaceId, subject: Erased) -> Result<Marked, Problem> {
+        let marked = self.store.mark_erased(workspace, &subject).await?;
+        if marked == Marked::Widened {
+            audit::describe(|details| details.fields.push(ARCHIVE_ERASED));
+        }
+        match marked {
+            Marked::Recorded | Marked::Widened => {
                 // It covers its whole millisecond, and must not cover what the caller publishes next.
                 tokio::time::sleep(Duration::from_millis(1)).await;
-                Ok(true)
+                Ok(marked)
             }
-            Marked::Unneeded => Ok(false),
+            Marked::Unneeded => Ok(marked),
+            Marked::Refused if self.store.journal().is_none() => {
+                let detail = format!("workspace {workspace}: {WHY_HISTORY_IS_AT_RISK}");
+                self.telemetry.emit(&TelemetryEvent::ArchiveFailed { work: ArchiveWork::Clean, detail: &detail });
+                Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(2)))
+            }
             Marked::Refused => {
                 let detail = "too many erasures of this workspace wait for the archive; repeat the request later";
                 Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(2)))
@@ -238,13 +259,18 @@ impl Service {
         }
     }
 
-    async fn erase_archived_events(&self, workspace: &WorkspaceId, contacts: &[ContactHash]) -> Result<(), Problem> {
+    async fn erase_archived_events(
+        &self,
+        workspace: &WorkspaceId,
+        contacts: &[ContactHash],
+    ) -> Result<Vec<Marked>, Problem> {
         // Readers hash each event once for each key, so a workspace always has the same. It is no secret: the erasure has it.
         let key = fnv1a(workspace.as_str().as_bytes());
+        let mut marks = Vec::new();
         for contact in contacts {
-            self.mark_erased(workspace, Erased::Events { key, contact: contact.keyed(key) }).await?;
+            marks.push(self.mark_erased(workspace, Erased::Events { key, contact: contact.keyed(key) }).await?);
         }
-        Ok(())
+        Ok(marks)
     }
 
     /// Removes the contact from the filter of the endpoint's last replay. None of its events are left to resend.

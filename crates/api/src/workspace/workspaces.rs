@@ -15,7 +15,7 @@ use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Plans;
 use recadero_core::store::StoreError;
 use recadero_core::store::damage::StorePart;
-use recadero_core::store::journal::Erased;
+use recadero_core::store::journal::{Erased, Marked};
 use recadero_core::store::records::{QuotaUse, Retention, Workspace};
 use recadero_core::store::seek::Seek;
 use serde::{Deserialize, Serialize};
@@ -33,6 +33,9 @@ use crate::{Code, Errors, Problem, ProblemReason, Service, audit};
 
 /// How many workspaces of a page are read from the store at the same time.
 const RECORDS_AT_ONCE: usize = 16;
+
+const NOT_SET_UP: &str = "This workspace was not set up, so check its id. Any history that the archive has under this id is \
+    erased, and later events are discarded until a PUT or a new endpoint creates the workspace";
 
 /// The settings of a workspace. Fields that are missing or null get their default values.
 #[derive(Deserialize, ToSchema)]
@@ -137,6 +140,10 @@ pub struct DeletionReceipt {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     archive_deadline: Option<String>,
+    /// Present if the workspace had neither settings nor endpoints, so that its id may be wrong.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    note: Option<String>,
 }
 
 /// The error quota of a workspace. It counts the failed attempts of all endpoints in a sliding time window.
@@ -332,7 +339,8 @@ impl Service {
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<DeletionReceipt, Problem> {
         let started_ms = self.now_ms();
         let endpoints = self.endpoint_ids(workspace).await?.len();
-        let count = match self.store.delete_workspace(workspace).await? {
+        let deleted = self.store.delete_workspace(workspace).await?;
+        let count = match deleted {
             Some(count) => count,
             None if self.delete_history(workspace).await? => 0,
             None => return Err(no_workspace()),
@@ -354,6 +362,7 @@ impl Service {
             endpoints,
             waiting_events: count,
             archive_deadline: self.archive_deadline_ms().map(rfc3339),
+            note: deleted.is_none().then(|| NOT_SET_UP.to_owned()),
         })
     }
 
@@ -363,7 +372,7 @@ impl Service {
         if self.has_archive() && !self.has_logged_events(workspace).await? {
             return Ok(false);
         }
-        self.mark_erased(workspace, Erased::Workspace).await
+        Ok(self.mark_erased(workspace, Erased::Workspace).await? != Marked::Unneeded)
     }
 
     /// How much of its error quota a workspace has used.

@@ -26,6 +26,7 @@ struct Candidates<'a> {
 pub async fn list(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_>) -> Result<ArchivedAttempts> {
     let mut found = ArchivedAttempts::default();
     let mut examined = 0;
+    let mut examined_ms = 0;
     let mut count = query.limit;
     'page: loop {
         let before = found.examined_until.or(query.before).unwrap_or(u64::MAX);
@@ -39,6 +40,7 @@ pub async fn list(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_
                 break 'page;
             }
             examined += 1;
+            examined_ms = entry.at_ms;
             found.examined_until = Some(!entry.number());
             let Some(entry) = view.privacy.apply(entry)? else { continue };
             let attempt = entry.attempt()?;
@@ -52,6 +54,11 @@ pub async fn list(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_
         }
         count = FETCHED_ROWS_MAX;
     }
+    let mut since_ms = query.period.start.max(view.kept_since_ms());
+    if found.examined_until.is_some() {
+        since_ms = since_ms.max(examined_ms);
+    }
+    found.gap = view.completeness(&(since_ms..query.period.end)).await?.gaps.pop();
     Ok(ArchivedAttempts { is_incomplete: view.passed_over.has_any(), ..found })
 }
 

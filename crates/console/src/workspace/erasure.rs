@@ -105,8 +105,8 @@ async fn erase(
     let receipt = service.erase_contact(&workspace, &contact, params.cursor(Cursor::parse)?, STEPS_MAX).await?;
     let no_match = match (&receipt.note, has_uncounted) {
         (None, _) | (_, Some(true)) => None,
-        (Some(_), Some(false)) => Some(texts.erasure.no_match),
-        (Some(_), None) => Some(texts.erasure.no_recent_match),
+        (Some(_), Some(false)) if !receipt.archive_erased => Some(texts.erasure.no_match),
+        (Some(_), _) => Some(texts.erasure.no_recent_match),
     };
     Ok(show(&Receipt {
         breadcrumbs: page.breadcrumbs(vec![title, Breadcrumb::current(texts.erasure.receipt)]),

@@ -68,6 +68,12 @@ pub trait Archive: Send + Sync {
 
     /// Returns the gaps of a period that may concern a workspace, in order.
     async fn gaps(&self, workspace: &WorkspaceId, period: Range<u64>) -> Result<Vec<Gap>>;
+
+    /// Returns the latest period of which a workspace's partition lacks files. It needs only their names.
+    #[doc(hidden)]
+    async fn last_hole(&self, _workspace: &WorkspaceId) -> Result<Option<Gap>> {
+        Ok(None)
+    }
 }
 
 /// How many events a replay would resend.
@@ -127,6 +133,8 @@ pub struct ArchivedAttempts {
     pub rows: Vec<Attempt>,
     /// The number of the last row that was examined, if older ones may follow.
     pub examined_until: Option<u64>,
+    /// The latest gap of the period, unless it is older than that row.
+    pub gap: Option<Gap>,
     /// Whether a damaged file may have more.
     pub is_incomplete: bool,
 }

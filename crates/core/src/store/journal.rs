@@ -240,6 +240,8 @@ pub enum Erased {
 pub enum Marked {
     /// The erasure waits for the archive.
     Recorded,
+    /// An erasure of the workspace's whole archived history has replaced it, and those that waited.
+    Widened,
     /// No archive can have anything that it would cover. Nothing has changed.
     Unneeded,
     /// Too many erasures wait. Nothing has changed.

@@ -62,7 +62,7 @@ impl ErasureStore for RedisStore {
                     %workspace,
                     "too many erasures waited for an archive that is off; the workspace's whole history in it is erased"
                 );
-                Marked::Recorded
+                Marked::Widened
             }
             MarkCode::Unneeded => Marked::Unneeded,
             MarkCode::Refused => Marked::Refused,

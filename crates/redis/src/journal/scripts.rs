@@ -184,6 +184,6 @@ replies! {
 }
 
 reply_enum! {
-    /// As `Marked`. `Widened` means that an erasure of the whole history has replaced this one and those that waited.
+    /// As `Marked`.
     enum MarkCode as "mark" { Recorded = 1, Widened = 2, Unneeded = 3, Refused = 4 }
 }

@@ -51,6 +51,12 @@ texts! {
             es: "Hay demasiados datos para eliminarlos de una vez. Este comprobante solo incluye los que se han \
                  eliminado ahora.",
         }
+        archive_erased {
+            en: "We also had to erase this workspace's older history, for all contacts: its storage is turned off, and too \
+                 many erasures were waiting for it.",
+            es: "También hemos tenido que eliminar el historial anterior de todos los contactos de este espacio de trabajo: \
+                 su almacenamiento está desactivado y había demasiadas eliminaciones pendientes.",
+        }
         erase_rest { en: "Erase the rest", es: "Eliminar el resto" }
         ended { en: "Erased at", es: "Fecha de eliminación" }
         waiting_events { en: "Queued events", es: "Eventos en cola" }

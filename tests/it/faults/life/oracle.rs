@@ -171,7 +171,7 @@ impl Life {
                 .site
                 .get(&format!("{}/attempts?limit={limit}&cursor={cursor}", self.customers.endpoints[tenant]))
                 .await;
-            assert_eq!(page["incomplete"], Value::Null);
+            assert!(page["incomplete"].is_null() || page["reach"]["archive"]["gap"].is_object(), "{page}");
             rows.extend(page["data"].as_array().unwrap().clone());
             match page["next_cursor"].as_str() {
                 Some(next) => cursor = next.to_owned(),
