@@ -15,6 +15,7 @@ use crate::service::{Service, StoreKind, TOKEN};
 promises!(
     fields_of_a_rate_change_separately_and_the_workspace_rate_is_the_default,
     an_endpoint_shows_how_long_its_backlog_takes_at_its_rate,
+    an_endpoint_says_from_its_measured_speeds_whether_it_catches_up,
     a_failing_endpoint_shows_its_next_attempt,
     a_recovering_endpoint_shows_its_next_attempt,
     the_webhook_form_sets_and_removes_the_rate,
@@ -100,6 +101,41 @@ async fn an_endpoint_shows_how_long_its_backlog_takes_at_its_rate(kind: StoreKin
     assert_eq!(health["detail"], format!("more events arrive than the rate allows; {detail}"));
     let page = browser.get(&path.replace("/v1", "/console")).await.text;
     assert!(page.contains("More events arrive than the maximum rate allows."), "{page}");
+}
+
+async fn an_endpoint_says_from_its_measured_speeds_whether_it_catches_up(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = create(&service, json!({})).await;
+    let mut browser = Browser::of(&service, "acme", true).await;
+    for number in 0..20 {
+        service.append(&path, &format!("old-{number}")).await;
+    }
+    service.pass(Duration::from_secs(60));
+    // This is a round of maintenance, which takes a reading.
+    paced_endpoints(&service).await;
+    assert!(service.get(&path).await.body["health"].get("forecast").is_none());
+
+    // Ten events leave in each 30 seconds. Afterwards 25 wait, and then 20.
+    for (arrivals, delay, catch_up, detail, sentence) in [
+        (15, 75, None, "never be gone; use batches", "will never catch up. Turn on batches"),
+        (5, 60, Some(120), "gone in about 2 minutes", "will be empty in about 2 min."),
+    ] {
+        for number in 0..arrivals {
+            service.append(&path, &format!("new-{arrivals}-{number}")).await;
+        }
+        for _ in 0..10 {
+            service.attempt(&path, Outcome::Delivered, AfterFailure::Drop).await;
+        }
+        service.pass(Duration::from_secs(30));
+        paced_endpoints(&service).await;
+        let health = service.get(&path).await.body["health"].take();
+        assert_eq!(health["forecast"], json!({"delay_seconds": delay, "catch_up_seconds": catch_up}));
+        assert!(health["detail"].as_str().unwrap().ends_with(detail), "{health}");
+        let page = browser.get(&path.replace("/v1", "/console")).await.text;
+        assert!(page.contains(sentence), "{page}");
+    }
+    service.post(&format!("{path}/disable"), "").await;
+    assert!(service.get(&path).await.body["health"].get("forecast").is_none());
 }
 
 async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {

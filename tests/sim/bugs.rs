@@ -503,6 +503,12 @@ const PATCHES: &[Patch] = &[
         wrong: "true",
     },
     Patch {
+        bug: Bug::WarnsOfFillingAgain,
+        file: "crates/core/src/reporting/backlog_warnings.rs",
+        correct: "self.is_filling && !was_filling",
+        wrong: "self.is_filling",
+    },
+    Patch {
         bug: Bug::LosesInSilence,
         file: "crates/memory/src/store/state/loss.rs",
         correct: "loss.is_told || operation.is_eviction",

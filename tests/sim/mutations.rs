@@ -58,6 +58,7 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             let hand_over = Action::HandOver { endpoint, choice: 0, events_per_step: 9, steps_max: 9 };
             after_a_drop(vec![(190_000, disable), (191_000, hand_over)])
         }
+        Bug::WarnsOfFillingAgain => vec![(0, disable), (1_000, publish(2)), (120_000, publish(1))],
         Bug::LosesInSilence => vec![(0, disable), (1_000, publish(9))],
         Bug::HeldEventStays => after_a_drop(vec![(5_000, disable)]),
         // One deliverer pauses before its claim, and the other takes the lane. The pause ends just after an outage, in which
@@ -75,6 +76,7 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
     actions.push((220_000, behave(Behaviour::Healthy)));
     let scenario = Scenario { actions, jitter: false, ..empty_scenario() };
     Some(match bug {
+        Bug::WarnsOfFillingAgain => Scenario { backlog_events: 4, ..scenario },
         Bug::LosesInSilence => Scenario { backlog_bytes: 200, ..scenario },
         Bug::HeldEventStays => Scenario { backlog_age_s: 30, leave_disabled: true, ..scenario },
         Bug::TakeoverByOldClaim => Scenario { slots: vec![Role::Router, Role::Deliverer, Role::Deliverer], ..scenario },
@@ -178,6 +180,7 @@ bugs! {
     held_never_recovers HeldNeverRecovers 31,
     warns_of_each_drop WarnsOfEachDrop 3,
     loses_in_silence LosesInSilence 3,
+    warns_of_filling_again WarnsOfFillingAgain 3,
     conditions_ignored ConditionsIgnored 31,
     erasure_leaves_waiting ErasureLeavesWaiting 16,
     evicts_before_history EvictsBeforeHistory 23,

@@ -52,6 +52,7 @@ use recadero_core::process::roles::Census;
 use recadero_core::reporting::audit::AuditEntry;
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::Channel;
+use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::records::Consequence;
 use tokio::sync::mpsc;
@@ -585,6 +586,10 @@ impl MaintenanceStore for Connection {
     }
 
     /// The memory store does the same work in both kinds of step.
+    fn take_overflowed(&self) -> u64 {
+        self.memory().take_overflowed()
+    }
+
     async fn maintain_due(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
         self.maintain(partition, from).await
     }
@@ -872,6 +877,14 @@ impl QueryStore for Connection {
     async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
         self.memory().loss(workspace, endpoint).await
     }
+    async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>> {
+        self.memory().progress(workspace, endpoint).await
+    }
+
+    fn workspace_partition(&self, workspace: &WorkspaceId) -> Option<Partition> {
+        self.memory().workspace_partition(workspace)
+    }
+
     async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {
         self.memory().log_reach(workspace, endpoint).await
     }

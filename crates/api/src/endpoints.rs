@@ -27,6 +27,7 @@ pub mod check;
 pub mod create;
 pub(crate) mod egress_outage;
 mod export;
+pub mod forecast;
 pub mod health;
 pub mod import;
 #[doc(hidden)]
@@ -135,8 +136,12 @@ fn parse_cursor(text: &str) -> Option<(u64, EndpointId)> {
 pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let lost = service.lost(&at.workspace, &endpoint).await?;
+    let forecast = service.forecast(&at.workspace, &endpoint).await?;
     let mut view = EndpointView::tagged(endpoint, &service);
     view.body.lost = lost.map(Into::into);
+    if let Some(forecast) = forecast {
+        view.body.health.add_forecast(forecast);
+    }
     Ok(view)
 }
 

@@ -163,6 +163,9 @@ pub enum Bug {
     /// The owner of a disabled endpoint is not told that it loses events.
     #[doc(hidden)]
     LosesInSilence,
+    /// The owner is warned of a half-full backlog at every visit of maintenance.
+    #[doc(hidden)]
+    WarnsOfFillingAgain,
     /// Events are sent although they do not fulfil the endpoint's condition.
     ConditionsIgnored,
     /// Waiting events are sent although the data of their contact was erased.

@@ -289,6 +289,10 @@ impl Maintenance {
         for dropped in &step.dropped {
             self.components.telemetry.emit(&dropped.into());
         }
+        let count = self.components.store.take_overflowed();
+        if count > 0 {
+            self.components.telemetry.emit(&TelemetryEvent::DroppedOverflowed { count });
+        }
         for (workspace, endpoint) in &step.expiring_certificates {
             tracing::warn!(%workspace, %endpoint, "client certificate expires soon");
         }

@@ -55,6 +55,7 @@ mod text_record;
 mod unknown_fields;
 mod watch;
 
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
@@ -123,6 +124,8 @@ pub struct RedisStore {
     /// Replaces the server's time in scripts. Only tests set it.
     script_clock: Option<Clock>,
     clock_watch: Arc<Mutex<ClockWatch>>,
+    /// Events of full dropped lists that maintenance has counted, and nobody has taken yet.
+    overflowed: Arc<AtomicU64>,
     telemetry: Telemetry,
 }
 

@@ -8,6 +8,8 @@ mod passes;
 pub(crate) mod scripts;
 mod visits;
 
+use std::sync::atomic::Ordering;
+
 use async_trait::async_trait;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
@@ -87,6 +89,10 @@ impl MaintenanceStore for RedisStore {
             memory::read_nodes(connection, &self.keys, partitions, self.policy.memory_max).await
         };
         self.timed(StoreOperation::MemoryReports, self.connections.with_connection(read)).await
+    }
+
+    fn take_overflowed(&self) -> u64 {
+        self.overflowed.swap(0, Ordering::Relaxed)
     }
 
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {

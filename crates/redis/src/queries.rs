@@ -10,9 +10,10 @@ use std::ops::Range;
 use async_trait::async_trait;
 use recadero_core::batching::fitting_prefix;
 use recadero_core::clock::millis;
-use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::reporting::loss::Loss;
+use recadero_core::reporting::progress::{Progress, Reading};
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
@@ -29,7 +30,8 @@ use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 use self::query_replies::{read_attempts, read_dropped_event, read_drops, read_endpoint, read_past_events, sum_hours};
 use self::scripts::{
     EventReply, LocateEvent, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedSpan, ReadDropsOf, ReadEndpoints,
-    ReadHistory, ReadKeptPayloads, ReadLogReach, ReadQuota, ReadRetrying, ReadStats, ReadWaitingAmong, SpanReply,
+    ReadHistory, ReadKeptPayloads, ReadLogReach, ReadProgress, ReadQuota, ReadRetrying, ReadStats, ReadWaitingAmong,
+    SpanReply,
 };
 use crate::RedisStore;
 use crate::append::read_routing;
@@ -183,9 +185,23 @@ impl QueryStore for RedisStore {
             redis::Value::Nil => return Ok(None),
             stored => bytes(stored)?,
         };
-        let LossRecord { events, since_ms, last_ms, epoch, is_told } =
+        let LossRecord { events, since_ms, last_ms, epoch, is_told, copies } =
             LossRecord::decode_stored(&record).ok_or_else(|| corrupt("a count of lost events"))?;
-        Ok((events > 0).then_some(Loss { events, since_ms, last_ms, epoch, is_told: is_told == 1 }))
+        Ok((events > 0).then_some(Loss { events, copies, since_ms, last_ms, epoch, is_told: is_told == 1 }))
+    }
+
+    async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>> {
+        let read = ReadProgress {};
+        let reply = self.timed(StoreOperation::Endpoint, self.run_on_lanes(workspace, endpoint, &read)).await?;
+        Ok(reply.filter(|it| it.earlier_ms > 0).map(|it| Progress {
+            earlier: Reading { at_ms: it.earlier_ms, last_seq: it.earlier_seq, waiting: it.earlier_waiting },
+            now: Reading { at_ms: it.now_ms, last_seq: it.last_seq, waiting: it.waiting },
+            longest_lane: it.longest_lane,
+        }))
+    }
+
+    fn workspace_partition(&self, workspace: &WorkspaceId) -> Option<Partition> {
+        Some(self.partition(workspace))
     }
 
     async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {

@@ -262,6 +262,12 @@ record! {
         /// Further fields of `DropWarnings`.
         behind_warned_ms: u64,
         eviction_warned_ms: u64,
+        /// The fields of `BacklogWarnings`.
+        is_filling: u8,
+        full_epoch: u64,
+        full_warned_ms: u64,
+        /// The events that were deleted to make room since the last visit of maintenance.
+        overflowed: u64,
     }
 }
 
@@ -273,6 +279,19 @@ record! {
         last_ms: u64,
         epoch: u64,
         is_told: u8,
+        copies: u64,
+    }
+}
+
+record! {
+    /// Two `Reading`s, in the field `readings` of the hash of an endpoint whose events are late.
+    pub(super) struct ReadingsRecord as "readings" {
+        older_ms: u64,
+        older_seq: u64,
+        older_waiting: u64,
+        newer_ms: u64,
+        newer_seq: u64,
+        newer_waiting: u64,
     }
 }
 
@@ -433,12 +452,13 @@ const fn stored<R: Record>() -> Definition {
     (R::NAME, R::FIELDS, R::stored_lua)
 }
 
-const RECORDS: [Definition; 22] = [
+const RECORDS: [Definition; 23] = [
     stored::<EndpointRecord>(),
     stored::<LaneRecord>(),
     stored::<HealthRecord>(),
     stored::<DroppedListRecord>(),
     stored::<LossRecord>(),
+    stored::<ReadingsRecord>(),
     stored::<BatchSizeRecord>(),
     plain::<PolicyRecord>(),
     plain::<AttemptRecord>(),

@@ -362,6 +362,8 @@ impl Sink for LogSink {
                 let Some(count) = self.evicted_drops.record((*endpoint).clone(), *count) else { return };
                 warn!(%workspace, %endpoint, count, "dropped events deleted to free memory; they cannot be resent");
             }
+            // The drops that cause it are logged.
+            TelemetryEvent::DroppedOverflowed { .. } => {}
             TelemetryEvent::ArchiveLost { records: 0, .. } => {}
             TelemetryEvent::ArchiveLost { partition: Partition(partition), records } => {
                 let Some(count) = self.archive_losses.record((), *records) else { return };

@@ -403,6 +403,7 @@ impl Sink for Metrics {
             TelemetryEvent::Memory { .. }
             | TelemetryEvent::MemoryByKind { .. }
             | TelemetryEvent::HistoryCut { .. }
+            | TelemetryEvent::DroppedOverflowed { .. }
             | TelemetryEvent::DroppedEvicted { .. } => self.memory.record(event),
             TelemetryEvent::StoreOperation { operation, duration } => {
                 self.store_operations[*operation as usize].observe(duration.as_secs_f64());

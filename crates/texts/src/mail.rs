@@ -25,6 +25,7 @@ texts! {
                 Occasion::Dropping => { en: "Webhook missing events", es: "Webhook con eventos descartados" }
                 Occasion::Expiring => { en: "Dropped events expire soon", es: "Los eventos descartados caducan pronto" }
                 Occasion::Behind => { en: "Webhook falling behind", es: "Webhook con retraso" }
+                Occasion::Filling => { en: "Webhook queue filling up", es: "La cola del webhook se está llenando" }
                 Occasion::Evicted => { en: "Webhook missing events", es: "Webhook con eventos eliminados" }
             }
         }
@@ -91,6 +92,12 @@ texts! {
                          servidor, y nos estamos quedando sin espacio para los que esperan. Si sigue así, eliminaremos \
                          los más antiguos.",
                 }
+                Occasion::Filling => {
+                    en: "On {at}, the events that wait for this webhook in {workspace} took up at least half of the \
+                         room in its queue. Once the queue is full, we may have to delete the oldest ones.",
+                    es: "El {at}, los eventos en espera de este webhook de {workspace} ocupaban al menos la mitad de \
+                         su cola. Cuando se llene, es posible que tengamos que eliminar los más antiguos.",
+                }
                 Occasion::Evicted => {
                     en: "This webhook in {workspace} had so many undelivered events that we ran out of room. On {at}, \
                          we began to delete the oldest ones. More may follow until it catches up.",
@@ -152,9 +159,15 @@ texts! {
             en: "The event history keeps each for up to {archived_for} after we received it.",
             es: "El historial de eventos conserva cada uno hasta {archived_for} después de recibirlo.",
         }
-        lost_copies {
-            en: "This includes copies that you had resent, so your server may lack fewer events.",
-            es: "La cifra incluye copias que habías reenviado, así que a tu servidor podrían faltarle menos eventos.",
+        lost_copies(copies: u64) {
+            en: format!("Resent copies among them: {copies}. Your server may already have those events."),
+            es: format!("Copias reenviadas entre ellos: {copies}. Puede que tu servidor ya tenga esos eventos."),
+        }
+        /// Follows the advice to send lost events again.
+        history_incomplete {
+            en: "The history is incomplete and may lack some of them, so also check whether your system lacks data.",
+            es: "El historial está incompleto y podrían faltar algunos, así que comprueba también si a tu sistema le \
+                 faltan datos.",
         }
         send_lost_again {
             en: "To get the lost events once the webhook works, open its events, choose the dropped ones, and select \
@@ -186,10 +199,10 @@ texts! {
             es: "Asegúrate de que tu servidor responda con el código {success} en un máximo de {timeout}.",
         }
         catch_up {
-            en: "Help the webhook catch up: raise its rate limit if it has one, make your server answer faster, or \
-                 select fewer events.",
-            es: "Ayuda al webhook a ponerse al día: sube su ritmo máximo si lo tiene, haz que tu servidor responda más \
-                 rápido o selecciona menos eventos.",
+            en: "Help the webhook catch up: raise its rate limit if it has one, send its events in batches, make your \
+                 server answer faster, or select fewer events.",
+            es: "Ayuda al webhook a ponerse al día: sube su ritmo máximo si lo tiene, envía los eventos en lotes, haz \
+                 que tu servidor responda más rápido o selecciona menos eventos.",
         }
         then_enable {
             en: "Nothing is sent to the webhook until you enable it. The waiting events then arrive in order.",

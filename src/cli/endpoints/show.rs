@@ -65,6 +65,10 @@ fn lost(lost: &Value) -> String {
     if lost.is_null() {
         return String::new();
     }
-    let copies = if lost["includes_copies"] == true { ", including resent copies" } else { "" };
+    let copies = if lost["includes_copies"] == true {
+        format!(", including resent copies ({})", lost["copies"])
+    } else {
+        String::new()
+    };
     format!("{} since {}{copies}; {}", lost["events"], text(&lost["since"]), text(&lost["detail"]))
 }

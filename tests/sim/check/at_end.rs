@@ -231,10 +231,19 @@ fn check_notices(model: &Model, endpoint_id: &str, problems: &mut Problems) {
         problems.push((Invariant::Notices, format!("{of_evictions} warnings of evictions")));
     }
     let of_losses = model.notices.keys().filter(|id| id.starts_with(&format!("lost-{endpoint_id}-"))).count();
-    let warnings = count("endpoint.warning", "dropped").0 - of_evictions - of_losses;
+    let of_full = model.notices.keys().filter(|id| id.starts_with(&format!("full-{endpoint_id}-"))).count();
+    if of_full > endpoint.enable_reasons.len() + 1 {
+        problems.push((Invariant::Notices, format!("{of_full} warnings of a full backlog")));
+    }
+    // Each warning needs an event that has entered the backlog since the previous one.
+    let of_filling = model.notices.keys().filter(|id| id.starts_with(&format!("filling-{endpoint_id}-"))).count();
+    if of_filling > endpoint.deliveries.len() {
+        problems.push((Invariant::Notices, format!("{of_filling} warnings of a backlog that fills up")));
+    }
+    let warnings = count("endpoint.warning", "dropped").0 - of_evictions - of_losses - of_full;
     // Each outage has at most one. A warning of a drop in the same step takes its place.
     let outages = if model.settings.backlog_bytes < REACHABLE_BYTES { endpoint.enable_reasons.len() + 1 } else { 0 };
-    if of_losses > outages || endpoint.lost_to_limit && of_losses + warnings == 0 {
+    if of_losses > outages || endpoint.lost_to_limit && of_losses + of_full + warnings == 0 {
         problems.push((Invariant::Notices, format!("{of_losses} warnings of lost events")));
     }
     if warnings != usize::from(endpoint.dropped_while_enabled) && !endpoint.may_have_dropped_erased() {

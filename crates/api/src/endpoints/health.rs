@@ -9,6 +9,7 @@ use recadero_texts::Locale;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::forecast::{Forecast, ForecastView};
 use crate::Service;
 
 /// More events than the rate allows are only reported if the oldest one has waited for this long. Any burst looks the
@@ -103,7 +104,7 @@ fn events_per_request(endpoint: &Endpoint) -> u64 {
 }
 
 /// A time of so many seconds, in whole minutes from two minutes on, and in whole hours from two hours on.
-fn rounded_up(seconds: u64) -> Duration {
+pub(super) fn rounded_up(seconds: u64) -> Duration {
     let unit = match seconds {
         ..120 => 1,
         120..7_200 => 60,
@@ -134,6 +135,18 @@ pub struct HealthView {
     backlog_seconds: Option<u64>,
     /// Whether more events arrive than the rate allows. Estimated from the waiting events.
     overloaded: bool,
+    /// Whether the endpoint will catch up. It is only returned when one endpoint is retrieved, while that delivers a backlog.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    forecast: Option<ForecastView>,
+}
+
+impl HealthView {
+    pub(super) fn add_forecast(&mut self, forecast: Forecast) {
+        let parts: Vec<_> = self.detail.take().into_iter().chain([forecast.detail()]).collect();
+        self.detail = Some(parts.join("; "));
+        self.forecast = Some(forecast.into());
+    }
 }
 
 impl From<Health> for HealthView {
@@ -144,6 +157,7 @@ impl From<Health> for HealthView {
             next_attempt_at: health.next_attempt_ms.map(rfc3339),
             backlog_seconds: health.backlog_time.map(|time| time.as_secs()),
             overloaded: health.is_overloaded,
+            forecast: None,
         }
     }
 }

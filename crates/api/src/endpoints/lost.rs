@@ -3,6 +3,7 @@
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::loss::Loss;
+use recadero_core::store::journal::archive_may_lack;
 use recadero_core::store::records::Endpoint;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -15,6 +16,8 @@ pub struct Lost {
     pub loss: Loss,
     /// Whether the archive has the workspace's payloads of that time.
     pub is_archived: bool,
+    /// Whether it may lack some of them nevertheless.
+    pub is_archive_incomplete: bool,
     since_ms: u64,
 }
 
@@ -24,11 +27,12 @@ impl Service {
     pub async fn lost(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Lost>, Problem> {
         let loss = self.store.loss(workspace, &endpoint.id).await?;
         let Some(loss) = loss.filter(|loss| loss.is_recent(self.now_ms())) else { return Ok(None) };
-        let since_ms = if loss.includes_copies() { endpoint.config.created_ms } else { loss.since_ms };
+        let since_ms = loss.received_since_ms(endpoint.config.created_ms);
         let retention = self.store.workspace(workspace).await?.unwrap_or_default().retention;
         let began_ms = self.store.journal().and_then(|journal| journal.archive_since_ms());
         let is_archived = loss.may_be_archived(began_ms, retention.archived_for(&self.policy), self.now_ms());
-        Ok(Some(Lost { loss, is_archived, since_ms }))
+        let is_archive_incomplete = is_archived && archive_may_lack(&*self.store, workspace, since_ms).await;
+        Ok(Some(Lost { loss, is_archived, is_archive_incomplete, since_ms }))
     }
 }
 
@@ -40,6 +44,8 @@ pub struct LostView {
     events: u64,
     /// Whether some were resent copies. The receiver may then lack fewer events, or none.
     includes_copies: bool,
+    /// How many of the events were resent copies. The others never reached the receiver.
+    copies: u64,
     /// None of them was received earlier. Use it as `filter.since` of a replay.
     #[schema(format = DateTime)]
     since: String,
@@ -48,19 +54,27 @@ pub struct LostView {
     last_at: String,
     /// Whether the archive reaches back to the loss. The dry run of a replay says how many of the events it has.
     archived: bool,
+    /// Whether the archive may lack some of them, because it began after `since` or has had a gap since then.
+    archive_incomplete: bool,
     /// How to get them back, in one line for people.
     detail: &'static str,
 }
 
 impl From<Lost> for LostView {
-    fn from(Lost { loss, is_archived, since_ms }: Lost) -> Self {
+    fn from(Lost { loss, is_archived, is_archive_incomplete, since_ms }: Lost) -> Self {
         Self {
             events: loss.events,
             includes_copies: loss.includes_copies(),
+            copies: loss.copies,
             since: rfc3339(since_ms),
             last_at: rfc3339(loss.last_ms),
             archived: is_archived,
+            archive_incomplete: is_archive_incomplete,
             detail: match is_archived {
+                true if is_archive_incomplete => {
+                    "the archive may lack some; replay those with the state `dropped`, then check what the receiver \
+                     lacks, and publish that again"
+                }
                 true => "a replay from the archive with the state `dropped` sends those that the archive has",
                 false => "they cannot be resent; check what the receiver lacks, and publish that again",
             },

@@ -87,7 +87,7 @@ pub struct EndpointView {
     /// Why and since when the endpoint is disabled. Null if it is not.
     disabled: Option<DisabledView>,
     /// What delays the events of the endpoint, if anything does.
-    health: HealthView,
+    pub(super) health: HealthView,
     /// The events that are waiting for the endpoint.
     backlog: BacklogView,
     /// The events that were dropped and can still be resent.

@@ -1,5 +1,6 @@
 //! What delays the events of a webhook that works, in words.
 
+use recadero_api::endpoints::forecast::Forecast;
 use recadero_api::endpoints::health::{Health, HealthState};
 
 use crate::texts::Texts;
@@ -12,6 +13,21 @@ pub struct Delay {
 }
 
 impl Delay {
+    /// What the measured speeds say.
+    pub fn measured(texts: &Texts, health: &Health, forecast: Forecast) -> Self {
+        let texts = &texts.delay;
+        let late = (texts.late)(&duration(forecast.delay));
+        if let Some(time) = forecast.catch_up {
+            return Self { text: format!("{late} {}", (texts.catches_up)(&duration(time))), is_warning: false };
+        }
+        let mut sentences = vec![late.as_str(), texts.stays_behind];
+        if health.is_overloaded || health.state == HealthState::Paced {
+            sentences.push(texts.overloaded);
+        }
+        sentences.push(if forecast.has_batches { texts.use_larger_batches } else { texts.use_batches });
+        Self { text: sentences.join(" "), is_warning: true }
+    }
+
     /// Returns `None` if nothing but earlier events delays an event, or if the endpoint's state explains the delay.
     pub fn of(texts: &Texts, health: &Health) -> Option<Self> {
         let texts = &texts.delay;

@@ -1,4 +1,5 @@
-//! Finds out whether events pile up only because each request takes long. Batches or more lanes help then.
+//! Finds out whether events pile up only because each request takes long. Batches help then. More lanes do not,
+//! because waiting events stay in their lanes.
 
 use recadero_api::endpoints::health::{Health, HealthState};
 use recadero_core::attempts::attempt::Outcome;

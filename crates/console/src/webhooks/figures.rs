@@ -13,6 +13,8 @@ pub struct Undelivered {
     /// The age of the oldest waiting event.
     pub oldest: Option<Age>,
     pub dropped: u64,
+    /// Events that were dropped too, but are not in the dropped list. No page shows "0 dropped" beside them.
+    pub lost: u64,
     /// When the first dropped event can no longer be recovered.
     pub expires: Option<Timestamp>,
 }
@@ -23,6 +25,7 @@ impl Undelivered {
             waiting: endpoint.backlog_events,
             oldest: endpoint.oldest_ms.map(|at_ms| Age::new(at_ms, now_ms)),
             dropped: endpoint.dropped.events,
+            lost: endpoint.dropped.gone,
             expires: endpoint.dropped.expires_ms.map(Timestamp),
         }
     }

@@ -107,13 +107,19 @@ impl Live {
         let mut events = events.map_or(Vec::new(), |page| page.rows);
         let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
         contacts::complete(service, page, (&at, endpoint), &mut events).await?;
-        let figures = Figures::new(texts, path.clone(), Undelivered::of(endpoint, service.now_ms()));
+        let story = Story::tell(service, page, workspace, endpoint, state).await?;
+        let undelivered = Undelivered { lost: story.lost_events(), ..Undelivered::of(endpoint, service.now_ms()) };
+        let figures = Figures::new(texts, path.clone(), undelivered);
+        let delay = match service.forecast(workspace, endpoint).await? {
+            Some(forecast) => Some(Delay::measured(texts, &health, forecast)),
+            None => Delay::of(texts, &health),
+        };
         Ok(Self {
             texts,
             state,
-            story: Story::tell(service, page, workspace, endpoint, state).await?,
+            story,
             figures: figures.with_attempts(&service.hours(workspace, &endpoint.id).await?),
-            delay: Delay::of(texts, &health),
+            delay,
             suggestion: round_trip_ms.map(|ms| (texts.batches.suggestion)(&duration_ms(ms))),
             may_hide_failures,
             may_write: page.may_write(),

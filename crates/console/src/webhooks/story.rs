@@ -62,7 +62,9 @@ struct Failure {
 struct LostNote {
     count: String,
     advice: Text,
-    includes_copies: bool,
+    events: u64,
+    copies: Option<String>,
+    is_archive_incomplete: bool,
     last: Timestamp,
 }
 
@@ -117,6 +119,11 @@ impl Story {
             story.actions.clear();
         }
         Ok(story)
+    }
+
+    /// The number of lost events that it tells of.
+    pub fn lost_events(&self) -> u64 {
+        self.lost.as_ref().map_or(0, |lost| lost.events)
     }
 
     /// Whether it may take reading the logs of the quota's window.
@@ -215,7 +222,9 @@ impl Story {
         self.lost = Some(LostNote {
             count,
             advice,
-            includes_copies: lost.loss.includes_copies(),
+            events: lost.loss.events,
+            copies: lost.loss.includes_copies().then(|| (texts.mail.lost_copies)(lost.loss.copies)),
+            is_archive_incomplete: lost.is_archive_incomplete,
             last: Timestamp(lost.loss.last_ms),
         });
         // With dropped events in the list, there is such a button already.

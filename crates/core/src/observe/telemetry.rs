@@ -429,6 +429,9 @@ pub enum TelemetryEvent<'a> {
     },
     /// History was deleted to free memory.
     HistoryCut { rows: u64, payloads: u64 },
+    /// Events were deleted from dropped lists that were full.
+    #[doc(hidden)]
+    DroppedOverflowed { count: u64 },
     /// Events were deleted from the dropped list of an endpoint to free memory.
     DroppedEvicted { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, count: u64 },
     /// What waits for the archive in all partitions.

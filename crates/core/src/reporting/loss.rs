@@ -21,6 +21,8 @@ const SHOWN_FOR_MS: u64 = 7 * 24 * HOUR_MS;
 pub struct Loss {
     /// The number of events. A resent copy counts as one.
     pub events: u64,
+    /// How many of them are resent copies.
+    pub copies: u64,
     /// None of them was received earlier. It is 0 if one was a copy, which does not have its original's time.
     pub since_ms: u64,
     /// When the last of them was lost.
@@ -50,10 +52,11 @@ impl Loss {
             event.queued_ms <= loss.last_ms || loss.epoch == epoch && now_ms < loss.last_ms + LOSS_PAUSE_MS
         };
         let Some(loss) = previous.filter(goes_on) else {
-            return Self { events: 1, since_ms, last_ms: now_ms, epoch, is_told: false };
+            return Self { events: 1, copies: event.is_copy.into(), since_ms, last_ms: now_ms, epoch, is_told: false };
         };
         Self {
             events: loss.events + 1,
+            copies: loss.copies + u64::from(event.is_copy),
             since_ms: loss.since_ms.min(since_ms),
             last_ms: now_ms,
             epoch: if event.is_enabled { loss.epoch } else { epoch },
@@ -63,7 +66,12 @@ impl Loss {
 
     /// Whether some are resent copies. The store does not know whether their originals have arrived, or are counted too.
     pub fn includes_copies(&self) -> bool {
-        self.since_ms == 0
+        self.copies > 0
+    }
+
+    /// No event of the loss was received before this time, at an endpoint that was created at `created_ms`.
+    pub fn received_since_ms(&self, created_ms: u64) -> u64 {
+        if self.since_ms == 0 { created_ms } else { self.since_ms }
     }
 
     /// Whether an archive can have any of the events, given when it began and how long it keeps the workspace's payloads.
@@ -89,7 +97,7 @@ mod tests {
 
     #[test]
     fn an_archive_has_nothing_from_before_its_beginning_or_its_retention() {
-        let loss = Loss { events: 3, since_ms: 10, last_ms: 20, epoch: 1, is_told: true };
+        let loss = Loss { events: 3, copies: 0, since_ms: 10, last_ms: 20, epoch: 1, is_told: true };
         let second = Some(Duration::from_secs(1));
         assert!(loss.may_be_archived(Some(5), second, 30));
         assert!(!loss.may_be_archived(Some(25), second, 30));

@@ -98,6 +98,13 @@ pub trait MaintenanceStore: Send + Sync {
         Ok(Vec::new())
     }
 
+    /// Returns how many events were deleted from full dropped lists, as far as maintenance through this handle has found since
+    /// the last call. Evicted and expired events do not count.
+    #[doc(hidden)]
+    fn take_overflowed(&self) -> u64 {
+        0
+    }
+
     /// Returns the sums of the partitions' values for the gauges. The cost does not depend on how much they hold.
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats>;
 }

@@ -17,8 +17,9 @@ use super::retrying_lane::RetryingLane;
 use super::search::{Found, Search};
 use super::seek::Seek;
 use super::{Result, StoreError};
-use crate::ids::{EndpointId, EventId, WorkspaceId};
+use crate::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use crate::reporting::loss::Loss;
+use crate::reporting::progress::Progress;
 use crate::routing::route::Routing;
 
 /// Reads workspaces, endpoints and their history.
@@ -114,6 +115,18 @@ pub trait QueryStore: Send + Sync {
     #[doc(hidden)]
     async fn loss(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<Option<Loss>> {
         Ok(None)
+    }
+
+    /// Returns how an endpoint's backlog has changed lately, if maintenance has measured it. The default has not.
+    #[doc(hidden)]
+    async fn progress(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<Option<Progress>> {
+        Ok(None)
+    }
+
+    /// The partition that has a workspace. The default does not know it.
+    #[doc(hidden)]
+    fn workspace_partition(&self, _workspace: &WorkspaceId) -> Option<Partition> {
+        None
     }
 
     /// Returns how far back the attempts log reaches. The default says that nothing is known.

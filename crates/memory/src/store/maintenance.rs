@@ -31,6 +31,7 @@ impl MaintenanceStore for MemoryStore {
         let (workspaces, mut operation) = state.change();
         let window_ms = millis(operation.policy.limits.dedupe_window);
         let mut step = MaintenanceStep { clock_step_ms, has_shortened_waits, ..MaintenanceStep::default() };
+        let mut overflowed = 0;
         for (_, workspace) in workspaces.iter_mut().filter(|(id, _)| Partition::of(id, partitions) == partition) {
             workspace.seen_ids.merge_later_buckets(now_ms, window_ms);
             workspace.seen_ids.expire(operation.now_ms, window_ms);
@@ -45,6 +46,9 @@ impl MaintenanceStore for MemoryStore {
                 }
                 endpoint.resume_recovery(&mut operation);
                 maintain_endpoint(endpoint, retention, &operation);
+                endpoint.warn_of_filling(&mut operation);
+                endpoint.measure_progress(now_ms);
+                overflowed += std::mem::take(&mut endpoint.dropped_list.overflowed);
                 if may_expire && warn_of_expiry(endpoint, &mut operation) {
                     step.expiring_certificates.push((endpoint.workspace.clone(), endpoint.id.clone()));
                 }
@@ -69,6 +73,7 @@ impl MaintenanceStore for MemoryStore {
         workspaces.retain(|_, workspace| !workspace.is_unused());
         step.dropped = operation.take_dropped();
         step.ready = operation.ready;
+        state.overflowed += overflowed;
         Ok(step)
     }
 
@@ -127,6 +132,10 @@ impl MaintenanceStore for MemoryStore {
         let report = |partition| (partition, state.memory_reports.get(&partition).cloned().unwrap_or_default());
         let partitions = (0..state.partitions).map(Partition).map(report).collect();
         Ok(vec![NodeMemory { usage: state.memory_usage(), partitions }])
+    }
+
+    fn take_overflowed(&self) -> u64 {
+        std::mem::take(&mut self.lock().overflowed)
     }
 
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {

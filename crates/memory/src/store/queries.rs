@@ -8,6 +8,7 @@ use recadero_core::attempts::quota::ErrorWindow;
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::reporting::loss::Loss;
+use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
@@ -165,6 +166,15 @@ impl QueryStore for MemoryStore {
 
     async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
         Ok(self.lock().endpoint(workspace, endpoint).and_then(|endpoint| endpoint.loss))
+    }
+
+    async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>> {
+        let state = self.lock();
+        Ok(state.endpoint(workspace, endpoint).and_then(|endpoint| endpoint.progress(state.now_ms)))
+    }
+
+    fn workspace_partition(&self, workspace: &WorkspaceId) -> Option<Partition> {
+        Some(Partition::of(workspace, self.lock().partitions))
     }
 
     async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {

@@ -2,6 +2,7 @@
 
 mod attempts_log;
 mod audit_log;
+mod backlog_watch;
 mod clock_steps;
 mod dropped_list;
 mod endpoint;
@@ -68,6 +69,8 @@ pub struct State {
     /// When the archive's history begins, if not with the store.
     pub archive_since_ms: Option<u64>,
     pub clock_steps: ClockSteps,
+    /// Events of full dropped lists that maintenance has counted, and nobody has taken yet.
+    pub overflowed: u64,
 }
 
 /// A short text that expires.
@@ -109,6 +112,7 @@ impl State {
             archive_link: ArchiveLink::default(),
             archive_since_ms: None,
             clock_steps: ClockSteps::default(),
+            overflowed: 0,
         }
     }
 

@@ -137,7 +137,7 @@ impl View {
         let is_disabled = endpoint.is_some_and(|endpoint| endpoint.disabled.is_some());
         let is_about_drops = matches!(occasion, Occasion::Dropping | Occasion::Expiring);
         // Enabling restores dropped events in order. Resending would put them behind those that wait.
-        let is_about_memory = matches!(occasion, Occasion::Behind | Occasion::Evicted);
+        let is_about_memory = matches!(occasion, Occasion::Behind | Occasion::Filling | Occasion::Evicted);
         let asks_to_enable = (occasion.is_disabling() || is_about_drops || is_about_memory) && is_disabled;
         let needs_repair =
             occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
@@ -170,6 +170,10 @@ impl View {
             description: endpoint.map(|endpoint| short(&endpoint.config.description)).unwrap_or_default(),
             figures: endpoint.map_or_else(Vec::new, |endpoint| {
                 let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, texts.waiting_note)];
+                // This warning looks ahead. Drops and losses have their own.
+                if occasion == Occasion::Filling {
+                    return figures;
+                }
                 // Lost events were dropped too, so a zero beside them would be false.
                 if endpoint.dropped.events > 0 || lost.events == 0 {
                     figures.push(figure(texts.dropped, endpoint.dropped.events, texts.dropped_note));
@@ -177,8 +181,11 @@ impl View {
                 if lost.events > 0 {
                     let (label, note) =
                         if lost.is_archived { (texts.lost, texts.lost_note) } else { (texts.gone, texts.gone_note) };
-                    let note =
-                        if lost.includes_copies { format!("{} {note}", texts.lost_copies) } else { note.to_owned() };
+                    let note = if lost.copies > 0 {
+                        format!("{} {note}", (texts.lost_copies)(lost.copies))
+                    } else {
+                        note.to_owned()
+                    };
                     figures.push(Figure { label, events: locale.events(lost.events), note: Some(fill(&note)) });
                 }
                 figures
@@ -240,7 +247,7 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
         Occasion::QuotaWarning if facts.quota_used.is_some() => vec![texts.shared_quota_warning, texts.most_failures],
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
         Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
-        Occasion::Expiring | Occasion::Behind => {
+        Occasion::Expiring | Occasion::Behind | Occasion::Filling => {
             vec![(texts.opening)(occasion), (texts.after_deletion)(facts.archived_for(policy).is_some())]
         }
         _ => vec![(texts.opening)(occasion)],
@@ -259,8 +266,9 @@ fn advice<'a>(
     let action = explanation.map(|explanation| explanation.action.as_str());
     let repair = Some(action.unwrap_or(texts.answer_in_time));
     let resend = has_dropped.then_some(texts.resend_dropped);
-    let has_lost = lost.events > 0 || occasion == Occasion::Evicted;
+    let has_lost = lost.events > 0 && occasion != Occasion::Filling || occasion == Occasion::Evicted;
     let way_back = has_lost.then_some(if lost.is_archived { texts.send_lost_again } else { texts.fetch_gone });
+    let caveat = (has_lost && lost.is_archive_incomplete).then_some(texts.history_incomplete);
     let rest = if has_dropped || has_lost { resend } else { Some(texts.nothing_to_do) };
     let with_dropped = has_dropped.then_some(texts.with_dropped);
     let then_enable = Some(if endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.then_enable });
@@ -272,7 +280,7 @@ fn advice<'a>(
         Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, then_enable, with_dropped],
         Occasion::Dropping | Occasion::Expiring if action.is_some() => vec![action, resend],
         Occasion::Dropping | Occasion::Expiring => vec![rest],
-        Occasion::Behind | Occasion::Evicted => {
+        Occasion::Behind | Occasion::Filling | Occasion::Evicted => {
             let remedy = if is_disabled { then_enable } else { action.is_none().then_some(texts.catch_up) };
             vec![action, remedy]
         }
@@ -282,7 +290,7 @@ fn advice<'a>(
             vec![repair, then_enable, with_dropped, (occasion == Occasion::Exhausted).then_some(texts.or_skip)]
         }
     };
-    sentences.into_iter().flatten().chain(way_back).collect()
+    sentences.into_iter().flatten().chain(way_back).chain(caveat).collect()
 }
 
 fn short(text: &str) -> String {

@@ -12,6 +12,7 @@ use recadero_core::failures::{FailureCause, count_causes, recent_failures};
 use recadero_core::ids::EndpointId;
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
+use recadero_core::store::journal::archive_may_lack;
 use recadero_core::store::records::{Attempt, Endpoint, QuotaUse, Workspace};
 use recadero_core::store::{Result, Store};
 use recadero_texts::Occasion;
@@ -50,15 +51,16 @@ impl Facts {
 #[derive(Clone, Copy, Debug)]
 pub struct Lost {
     pub events: u64,
-    pub includes_copies: bool,
+    pub copies: u64,
     pub is_archived: bool,
+    pub is_archive_incomplete: bool,
 }
 
 impl Lost {
     /// What the endpoint's own record says. It forgets a loss at the next delivery.
     pub fn of_endpoint(facts: &Facts, policy: &Policy) -> Self {
         let events = facts.endpoint.as_ref().map_or(0, |endpoint| endpoint.dropped.gone);
-        Self { events, includes_copies: false, is_archived: facts.archived_for(policy).is_some() }
+        Self { events, copies: 0, is_archived: facts.archived_for(policy).is_some(), is_archive_incomplete: false }
     }
 
     /// Reads the count of the outage that a notice belongs to.
@@ -70,7 +72,9 @@ impl Lost {
             if is_current || notice.at_ms <= loss.last_ms {
                 let began_ms = store.journal().and_then(|journal| journal.archive_since_ms());
                 let is_archived = loss.may_be_archived(began_ms, facts.archived_for(policy), notice.at_ms);
-                return Ok(Self { events: loss.events, includes_copies: loss.includes_copies(), is_archived });
+                let since_ms = loss.received_since_ms(endpoint.config.created_ms);
+                let is_archive_incomplete = is_archived && archive_may_lack(store, &notice.workspace, since_ms).await;
+                return Ok(Self { events: loss.events, copies: loss.copies, is_archived, is_archive_incomplete });
             }
         }
         Ok(Self::of_endpoint(facts, policy))
@@ -104,7 +108,7 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
     let mut failures = match occasion {
         Occasion::Recovered | Occasion::Certificate => Vec::new(),
         // Earlier failures are not the cause, or were days ago. What matters is whether the next attempt would fail as well.
-        Occasion::Expiring | Occasion::Behind | Occasion::Evicted => last_attempt
+        Occasion::Expiring | Occasion::Behind | Occasion::Filling | Occasion::Evicted => last_attempt
             .filter(|last| FailureCause::of(last).is_some() && !last.row.is_split())
             .into_iter()
             .cloned()

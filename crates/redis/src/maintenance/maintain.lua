@@ -7,6 +7,7 @@
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
 --@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types clock_steps
+--@include backlog_warnings readings
 --@records ended_generation certificate
 --@constants DROP_WARNING_INTERVAL_MS ROW_ENDED_MS DROP_DROPPED_MS
 local rest = args.limit
@@ -198,6 +199,15 @@ local function warn_of_expiry(endpoint)
   return true
 end
 
+-- Returns how many events were deleted from the full dropped list since the last visit.
+local function take_overflowed(endpoint)
+  local list = dropped_list(endpoint)
+  local count = list.overflowed
+  list.overflowed = 0
+  if count > 0 then save_dropped_list(endpoint) end
+  return count
+end
+
 local function maintain(endpoint)
   if not exists(endpoint) then forget_visits(endpoint.workspace.partition, endpoint_path(endpoint)) end
   -- An endpoint whose lanes have changed is left to the next pass.
@@ -245,12 +255,15 @@ local function maintain(endpoint)
   local paced = is_paced(endpoint, events)
   local oldest_ms = oldest_event_ms(endpoint)
   rank(endpoint, events, oldest_ms, paced)
+  warn_of_filling(endpoint, events, bytes)
+  measure_progress(endpoint, events, oldest_ms)
   local is_warned = warn_of_expiry(endpoint)
   plan_for_events(endpoint)
   if not clock.may_expire then plan(endpoint, clock.suspended_until_ms) end
   if rest == 0 or paced or endpoint.has_new_oldest then plan(endpoint, now) end
   return visited_reply{
     oldest_ms = oldest_ms, may_send = may_send(endpoint), evictable_bytes = evictable, is_paced = paced, is_warned = is_warned,
+    overflowed = take_overflowed(endpoint),
     footprint = footprint_of(endpoint), is_entitled = is_entitled(endpoint.workspace),
   }
 end

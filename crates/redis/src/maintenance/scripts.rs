@@ -145,6 +145,8 @@ replies! {
         is_paced: bool,
         /// Whether its owner was warned that its client certificate expires.
         is_warned: bool,
+        /// The events that were deleted from its full dropped list since the last visit.
+        overflowed: u64,
         footprint: FootprintReply,
         /// Whether the plan of its workspace includes webhooks.
         is_entitled: bool,

@@ -1,5 +1,6 @@
 //! Visits endpoints of one partition with the script `maintain`, in calls of limited size.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use recadero_core::clock::millis;
@@ -161,6 +162,7 @@ impl RedisStore {
                     let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
                     last.memory.push(EndpointMemory { workspace, endpoint, footprint, may_send });
                 }
+                self.overflowed.fetch_add(state.overflowed, Ordering::Relaxed);
                 if state.is_warned {
                     step.expiring_certificates.push((workspace.clone(), endpoint.clone()));
                 }

@@ -43,6 +43,8 @@ declare_scripts! {
         limit: usize,
     } -> OnLanes<Vec<RetryReply>>;
 
+    ReadProgress = "progress" {} -> OnLanes<ProgressReply>;
+
     ReadStats = "stats" {} -> StatsReply;
 
     /// Returns those next to the position first.
@@ -144,6 +146,17 @@ replies! {
         attempt: u32,
         due_ms: Option<u64>,
         events: u64,
+    }
+
+    /// The fields of `Progress`. `earlier_ms` is 0 if there is no reading.
+    struct ProgressReply {
+        earlier_ms: u64,
+        earlier_seq: u64,
+        earlier_waiting: u64,
+        now_ms: u64,
+        last_seq: u64,
+        waiting: u64,
+        longest_lane: u64,
     }
 
     struct StatsReply {

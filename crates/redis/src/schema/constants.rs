@@ -8,9 +8,11 @@ use recadero_core::clock::{HOUR_MS, millis};
 use recadero_core::leases::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_MS};
 use recadero_core::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
 use recadero_core::memory_pressure::history::ROWS_FLOOR;
+use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_PREFIX};
 use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::reporting::loss::{LOSS_PAUSE_MS, LOSS_WARNING_PREFIX};
 use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX};
+use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, PROGRESS_EVENTS_MIN, PROGRESS_PERIOD_MS};
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
@@ -152,6 +154,11 @@ fn rules() -> Vec<(&'static str, String)> {
         ("BEHIND_AFTER_US", BEHIND_AFTER_US.to_string()),
         ("BEHIND_ROWS", BEHIND_ROWS.to_string()),
         ("BEHIND_WARNING_KIND", lua_string(BEHIND_WARNING_KIND)),
+        ("FILLING_WARNING_PREFIX", lua_string(FILLING_WARNING_PREFIX)),
+        ("FULL_WARNING_PREFIX", lua_string(FULL_WARNING_PREFIX)),
+        ("PROGRESS_AFTER_MS", PROGRESS_AFTER_MS.to_string()),
+        ("PROGRESS_EVENTS_MIN", PROGRESS_EVENTS_MIN.to_string()),
+        ("PROGRESS_PERIOD_MS", PROGRESS_PERIOD_MS.to_string()),
         ("LOSS_PAUSE_MS", LOSS_PAUSE_MS.to_string()),
         ("LOSS_WARNING_PREFIX", lua_string(LOSS_WARNING_PREFIX)),
         ("EVICTION_WARNING_PREFIX", lua_string(EVICTION_WARNING_PREFIX)),

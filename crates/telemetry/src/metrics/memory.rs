@@ -1,6 +1,6 @@
 //! Metrics of the store's memory, and of what was deleted to free some.
 
-use prometheus::{Gauge, IntCounterVec, IntGaugeVec};
+use prometheus::{Gauge, IntCounter, IntCounterVec, IntGaugeVec};
 use recadero_core::memory_pressure::forecast::FORECAST_MAX;
 use recadero_core::memory_pressure::report::Footprint;
 use recadero_core::observe::telemetry::TelemetryEvent;
@@ -12,6 +12,7 @@ pub struct MemoryMetrics {
     bytes: IntGaugeVec,
     full_in: Gauge,
     evicted: IntCounterVec,
+    overflowed: IntCounter,
 }
 
 impl MemoryMetrics {
@@ -25,6 +26,10 @@ impl MemoryMetrics {
             full_in: make.register(Gauge::with_opts(options(
                 "store_memory_full_in_seconds",
                 "Time until the store is full at the present rate, without history that can be cut; at most 30 days",
+            ))),
+            overflowed: make.register(IntCounter::with_opts(options(
+                "dropped_overflow_total",
+                "Events that were deleted from a dropped list because it was full",
             ))),
             evicted: make.counters(
                 "store_evicted_total",
@@ -52,6 +57,7 @@ impl MemoryMetrics {
                 self.count("payloads", *payloads);
             }
             TelemetryEvent::DroppedEvicted { count, .. } => self.count("dropped", *count),
+            TelemetryEvent::DroppedOverflowed { count } => self.overflowed.inc_by(*count),
             _ => {}
         }
     }

@@ -127,6 +127,7 @@ texts! {
         /// Followed by an age.
         oldest { en: "Oldest:", es: "El más antiguo:" }
         dropped { en: "Dropped", es: "Descartados" }
+        lost { en: "Lost", es: "Perdidos" }
         /// Followed by the time at which the first dropped event expires.
         expires { en: "Recover by", es: "Recupéralos antes del" }
         /// The same in a narrow column.

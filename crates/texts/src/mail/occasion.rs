@@ -1,5 +1,6 @@
 //! What an e-mail is about.
 
+use recadero_core::reporting::backlog_warnings::FILLING_WARNING_PREFIX;
 use recadero_core::reporting::loss::LOSS_WARNING_PREFIX;
 use recadero_core::reporting::notice::{DisableReason, Notice, NoticeKind, WarningReason};
 
@@ -26,6 +27,8 @@ pub enum Occasion {
     Expiring,
     /// The endpoint is behind, and may lose events to memory pressure.
     Behind,
+    /// The backlog has reached half of its limits.
+    Filling,
     /// The endpoint has lost events to memory pressure, or to its own limits.
     Evicted,
 }
@@ -37,6 +40,7 @@ impl Occasion {
         match (notice.kind, DisableReason::parse(&notice.reason)) {
             (NoticeKind::Enabled, _) => Self::Recovered,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Certificate) => Self::Certificate,
+            (NoticeKind::Warning, _) if notice.id.starts_with(FILLING_WARNING_PREFIX) => Self::Filling,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Behind) => Self::Behind,
             (NoticeKind::Warning, _) if notice.is_about_eviction() => Self::Evicted,
             (NoticeKind::Warning, _) if notice.id.starts_with(LOSS_WARNING_PREFIX) => Self::Evicted,

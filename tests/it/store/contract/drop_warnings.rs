@@ -14,6 +14,7 @@ promises! {
     the_owner_is_warned_once_a_day_before_dropped_events_expire,
     there_is_no_warning_of_events_that_were_discarded_or_recovered,
     the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once,
+    a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_and_at_the_first_loss,
 }
 
 /// Runs maintenance, and returns the warnings that are then mailed, with their counts.
@@ -76,4 +77,30 @@ async fn the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once(open
         let loss = fixture.store.loss(&workspace, &endpoint).await.expect("loss").expect("a count");
         assert_eq!((loss.events, loss.last_ms - loss.since_ms), (lost, lost * 1_000));
     }
+}
+
+async fn a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_and_at_the_first_loss(open: &Open) {
+    let mut policy = Policy::default();
+    (policy.limits.backlog_events, policy.limits.dropped_events) = (8, 2);
+    let fixture = StoreFixture::open_with(open, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.disable("ep_a").await;
+    for number in 1..=13 {
+        fixture.advance(SECOND);
+        fixture.publish_for_contact(&format!("first-{number}"), 1).await;
+        let expected = match number {
+            4 => vec![("behind".to_owned(), Some(4))],
+            9 | 11 => vec![("dropped".to_owned(), None)],
+            _ => Vec::new(),
+        };
+        assert_eq!(warnings(&fixture).await, expected, "event {number}");
+    }
+    assert_eq!([fixture.store.take_overflowed(), fixture.store.take_overflowed()], [3, 0]);
+
+    fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable");
+    assert_eq!(warnings(&fixture).await, []);
+    for number in 1..=4 {
+        fixture.publish_for_contact(&format!("second-{number}"), 1).await;
+    }
+    assert_eq!(warnings(&fixture).await, [("behind".to_owned(), Some(4))], "a new backlog has its own warning");
 }

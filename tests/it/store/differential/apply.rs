@@ -405,6 +405,7 @@ impl Subject {
             for endpoint in ids {
                 parts.push(text(store.attempts(workspace, &endpoint, None, ALL).await));
                 parts.push(text(store.loss(workspace, &endpoint).await));
+                parts.push(text(store.progress(workspace, &endpoint).await));
                 parts.push(text(store.log_reach(workspace, &endpoint).await));
                 parts.push(text(store.stats(workspace, &endpoint).await));
                 let count = RestoreRequest { below: None, limit: ALL, only_counts: true };

@@ -66,6 +66,9 @@ const BUGS: &[Bug] = &[
     (61, "delivered_below = seq + 1,", "delivered_below = 1,"),
     (61, "if entry.reason ~= 'discarded' then count_gone", "if true then count_gone"),
     // lost events
+    (61, "if is_filling and list.is_filling == 0 and", "if is_filling and"),
+    (61, "if list.full_warned_ms > 0 and list.full_epoch", "if false and list.full_epoch"),
+    (61, "oldest_ms + PROGRESS_AFTER_MS > now or not may_send(endpoint)", "false"),
     (61, "if loss.is_told == 1 or endpoint.is_evicted", "if endpoint.is_evicted"),
     (61, "event.at_ms <= loss.last_ms or loss.epoch == epoch and", "false and"),
     // endpoints that are behind

@@ -26,6 +26,8 @@ pub struct DroppedList {
     /// The number of events that the owner has skipped or discarded.
     discarded: u64,
     pub gone: Gone,
+    /// The events that were deleted to make room since the last visit of maintenance.
+    pub overflowed: u64,
     pub warnings: DropWarnings,
     /// When events were last restored, or 0.
     pub restored_ms: u64,

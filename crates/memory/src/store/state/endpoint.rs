@@ -6,8 +6,10 @@ use std::sync::Arc;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::attempts::health::Health;
 use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::reporting::backlog_warnings::BacklogWarnings;
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::{DropReason, Notice, NoticeKind, WarningReason};
+use recadero_core::reporting::progress::Reading;
 use recadero_core::routing::route::Route;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::{EventState, PastEvent};
@@ -53,6 +55,8 @@ pub struct EndpointState {
     pub postponed: Option<(u64, u64)>,
     pub dropped_list: DroppedList,
     pub loss: Option<Loss>,
+    pub backlog_warnings: BacklogWarnings,
+    pub readings: Option<[Reading; 2]>,
     pub attempts_log: AttemptsLog,
     /// The last events that were dropped, oldest first.
     pub drops: VecDeque<PastEvent>,
@@ -83,6 +87,8 @@ impl EndpointState {
             postponed: None,
             dropped_list: DroppedList::default(),
             loss: None,
+            backlog_warnings: BacklogWarnings::default(),
+            readings: None,
             attempts_log: AttemptsLog::default(),
             drops: VecDeque::new(),
             replay: None,
@@ -218,6 +224,9 @@ impl EndpointState {
         *operation.dropped.entry((reason, self.workspace.clone(), self.id.clone())).or_default() += 1;
         if !reason.is_requested() && !event.is_erased() {
             self.warn_of_drop(operation);
+            if matches!(reason, DropReason::BacklogEvents | DropReason::BacklogAge) {
+                self.warn_of_being_full(operation);
+            }
             if !reason.is_resendable() {
                 self.count_lost(seq, &event, operation.now_ms);
                 self.warn_of_loss(operation);
@@ -254,7 +263,7 @@ impl EndpointState {
         }
     }
 
-    /// Warns the owner that the endpoint drops events. The owner of a disabled one has been told already.
+    /// Warns the owner that the endpoint drops events. A disabled one has `warn_of_being_full` instead.
     fn warn_of_drop(&mut self, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
         if self.disabled.is_none() && !operation.is_eviction && self.dropped_list.warnings.warns_of_drop(now_ms) {

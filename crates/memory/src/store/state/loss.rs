@@ -11,6 +11,7 @@ impl EndpointState {
     /// Deletes the dropped event with the lowest number to make room. Returns `false` if there is none.
     pub fn delete_oldest_dropped(&mut self, operation: &mut Operation<'_>) -> bool {
         let Some(seq) = self.dropped_list.first_seq() else { return false };
+        self.dropped_list.overflowed += u64::from(!operation.is_eviction);
         if let Some(event) = self.dropped_list.lose(seq) {
             self.count_lost(seq, &event, operation.now_ms);
             self.warn_of_loss(operation);
@@ -46,7 +47,7 @@ impl EndpointState {
             return;
         }
         loss.is_told = true;
-        if !self.dropped_list.warnings.has_warned_at(now_ms) {
+        if !self.dropped_list.warnings.has_warned_at(now_ms) && !self.backlog_warnings.has_warned_at(now_ms) {
             let id = format!("{LOSS_WARNING_PREFIX}{}-{now_ms}", self.id);
             let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
             operation.outbox(&self.workspace).record_unless_full(&notice);

@@ -12,8 +12,7 @@ local function record_drop_warning(endpoint, prefix, reason, count)
   record_notice(prefix .. endpoint_id(endpoint) .. '-' .. now_text, 'endpoint.warning', endpoint, '', reason, count, now_text)
 end
 
--- The endpoint has dropped an event. The owner of a disabled one has been told already, and an eviction has a warning of
--- its own.
+-- The endpoint has dropped an event. A disabled endpoint and an eviction have warnings of their own.
 local function warn_of_drop(endpoint)
   local list = dropped_list(endpoint)
   if endpoint.is_evicted then return end

@@ -4,7 +4,7 @@
 -- unless that is shared. The sorted sets `dropped_by_number` and `dropped_by_time` have the ids.
 --
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
---@include queue outbox dropped_list drop_warnings loss journal
+--@include queue outbox dropped_list drop_warnings backlog_warnings loss journal
 --@records drop requeued
 --@constants RECORDS_COPIES_MARK
 
@@ -39,7 +39,13 @@ local function lose_dropped(endpoint, id, has_expired)
   if entry.reason ~= 'discarded' then count_gone(endpoint, read_metadata(entry.metadata), has_expired) end
 end
 
+-- Makes room in the dropped list. The next visit of maintenance reports how often that was needed.
 local function delete_oldest_dropped(endpoint)
+  if not endpoint.is_evicted then
+    local list = dropped_list(endpoint)
+    list.overflowed = list.overflowed + 1
+    request_visit(endpoint)
+  end
   lose_dropped(endpoint, call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1])
 end
 
@@ -93,6 +99,7 @@ local function drop_event(lane, is_head, reason, keep)
   local endpoint, event, dropped = lane.endpoint, remove_event(lane, is_head)
   if reason ~= 'discarded' and not is_erased(event) then
     warn_of_drop(endpoint)
+    if reason == 'backlog_events' or reason == 'backlog_age' then warn_of_being_full(endpoint) end
     if not keep then count_gone(endpoint, event) end
   end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)

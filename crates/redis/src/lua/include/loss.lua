@@ -8,7 +8,9 @@
 local function warn_of_loss(endpoint, loss)
   if loss.is_told == 1 or endpoint.is_evicted or policy.may_hold == 0 then return end
   loss.is_told = 1
-  if dropped_list(endpoint).warned_ms ~= now then record_drop_warning(endpoint, LOSS_WARNING_PREFIX, 'dropped', '') end
+  local list = dropped_list(endpoint)
+  if list.warned_ms == now or list.full_warned_ms == now then return end
+  record_drop_warning(endpoint, LOSS_WARNING_PREFIX, 'dropped', '')
 end
 
 -- Counts an event that is no longer stored, although the owner has not asked for that. Of an expiry, the owner was warned
@@ -23,9 +25,10 @@ local function count_gone(endpoint, event, has_expired)
   local since_ms = event.resent == 1 and 0 or event.at_ms
   local goes_on = event.at_ms <= loss.last_ms or loss.epoch == epoch and now < loss.last_ms + LOSS_PAUSE_MS
   if loss.events == 0 or not goes_on then
-    loss.events, loss.since_ms, loss.epoch, loss.is_told = 0, since_ms, epoch, 0
+    loss.events, loss.copies, loss.since_ms, loss.epoch, loss.is_told = 0, 0, since_ms, epoch, 0
   end
   loss.events, loss.since_ms, loss.last_ms = loss.events + 1, math.min(loss.since_ms, since_ms), now
+  if event.resent == 1 then loss.copies = loss.copies + 1 end
   if endpoint.is_enabled == 0 then loss.epoch = epoch end
   if not has_expired then warn_of_loss(endpoint, loss) end
   call('HSET', endpoint.key, 'dropped', pack_dropped_list(list), 'loss', pack_loss(loss))

@@ -1,0 +1,44 @@
+//! When the owner of an endpoint is warned that its backlog fills up, and that the backlog of a disabled one is full.
+//!
+//! Maintenance compares a backlog with its limits. Rejected: doing so in each append, which every event would pay for.
+
+use crate::settings::policy::Limits;
+
+/// How the id of the warning at half of the limits begins. Its reason is `behind`.
+pub const FILLING_WARNING_PREFIX: &str = "filling-";
+
+/// How the id of the warning about a disabled endpoint's first drop by a limit begins. Its reason is `dropped`.
+pub const FULL_WARNING_PREFIX: &str = "full-";
+
+/// What an endpoint remembers of these warnings.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+pub struct BacklogWarnings {
+    is_filling: bool,
+    /// The enable epoch and the time of the last warning of a full backlog.
+    full: Option<(u64, u64)>,
+}
+
+impl BacklogWarnings {
+    /// Returns whether to warn of a backlog of this size. It must fall below a quarter of the limits before the next warning,
+    /// so one that stays near the half causes only one. A single event is no backlog.
+    pub fn warns_of_filling(&mut self, events: u64, bytes: u64, limits: &Limits) -> bool {
+        let reaches = |part: u64| part * events >= limits.backlog_events || part * bytes >= limits.backlog_bytes;
+        let was_filling = self.is_filling;
+        self.is_filling = events > 1 && reaches(if was_filling { 4 } else { 2 });
+        self.is_filling && !was_filling
+    }
+
+    /// A limit has moved an event of a disabled endpoint to the dropped list. Returns whether to warn.
+    pub fn warns_of_being_full(&mut self, enable_epoch: u64, now_ms: u64) -> bool {
+        let warns = self.full.is_none_or(|(epoch, _)| epoch != enable_epoch);
+        if warns {
+            self.full = Some((enable_epoch, now_ms));
+        }
+        warns
+    }
+
+    /// Whether the owner was warned of a full backlog at this time.
+    pub fn has_warned_at(&self, at_ms: u64) -> bool {
+        self.full.is_some_and(|(_, warned_ms)| warned_ms == at_ms)
+    }
+}

@@ -1,0 +1,53 @@
+//! Watches an endpoint's backlog for its owner: warns as it fills, and measures its progress.
+
+use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_PREFIX};
+use recadero_core::reporting::notice::{Notice, NoticeKind, WarningReason};
+use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, Progress, Reading, keep_readings};
+
+use super::Operation;
+use super::endpoint::EndpointState;
+
+impl EndpointState {
+    pub fn warn_of_filling(&mut self, operation: &mut Operation<'_>) {
+        let now_ms = operation.now_ms;
+        if self.backlog_warnings.warns_of_filling(self.backlog_events, self.backlog_bytes, &operation.policy.limits) {
+            let id = format!("{FILLING_WARNING_PREFIX}{}-{now_ms}", self.id);
+            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Behind.as_str(), now_ms);
+            let notice = Notice { count: Some(self.backlog_events), ..notice };
+            operation.outbox(&self.workspace).record_unless_full(&notice);
+        }
+    }
+
+    /// A limit moves an event to the dropped list. An enabled endpoint has the warning of a drop for that.
+    pub fn warn_of_being_full(&mut self, operation: &mut Operation<'_>) {
+        let now_ms = operation.now_ms;
+        if self.disabled.is_none() || operation.is_eviction {
+            return;
+        }
+        if self.backlog_warnings.warns_of_being_full(self.enable_epoch, now_ms) {
+            let id = format!("{FULL_WARNING_PREFIX}{}-{now_ms}", self.id);
+            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
+            operation.outbox(&self.workspace).record_unless_full(&notice);
+        }
+    }
+
+    /// Readings outlast failed attempts, because the waits for retries are part of the receiver's speed.
+    pub fn measure_progress(&mut self, now_ms: u64) {
+        let is_late = self.oldest_ms().is_some_and(|oldest_ms| oldest_ms + PROGRESS_AFTER_MS <= now_ms);
+        if !is_late || !self.may_send() {
+            self.readings = None;
+        } else if !self.is_inactive() {
+            self.readings = Some(keep_readings(self.readings, self.reading(now_ms)));
+        }
+    }
+
+    pub fn progress(&self, now_ms: u64) -> Option<Progress> {
+        let [earlier, _] = self.readings?;
+        let lengths = self.lanes.values().map(|lane| lane.queue.len() as u64 + u64::from(lane.current.is_some()));
+        Some(Progress { earlier, now: self.reading(now_ms), longest_lane: lengths.max().unwrap_or(0) })
+    }
+
+    fn reading(&self, at_ms: u64) -> Reading {
+        Reading { at_ms, last_seq: self.last_seq, waiting: self.backlog_events }
+    }
+}

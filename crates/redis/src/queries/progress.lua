@@ -1,0 +1,17 @@
+-- Reads how the backlog of an endpoint has changed lately.
+--
+--@flags no-writes
+--@keys partition key
+--@keys workspace key
+--@keys endpoint key
+--@keys lane
+--@include queue all_lanes
+--@records readings
+local endpoint = endpoints[1]
+local readings = read_readings(call('HGET', endpoint.key, 'readings'))
+local waiting, longest_lane = sum_backlog(endpoint.lanes), 0
+for _, lane in ipairs(endpoint.lanes) do longest_lane = math.max(longest_lane, lane.waiting_events) end
+return progress_reply{
+  earlier_ms = readings.older_ms, earlier_seq = readings.older_seq, earlier_waiting = readings.older_waiting,
+  now_ms = now_text, last_seq = endpoint.last_seq, waiting = waiting, longest_lane = longest_lane,
+}
