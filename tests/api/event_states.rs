@@ -16,6 +16,7 @@ promises! {
     a_held_event_and_its_automatic_tries_are_called_so_and_skipping_it_enables_the_endpoint,
     a_skipped_event_shows_no_retry,
     a_delivered_event_stays_delivered_while_its_copy_waits,
+    a_dropped_copy_does_not_make_a_delivered_event_a_dropped_one,
     an_event_whose_delivery_has_left_the_log_is_not_called_dropped,
     an_event_that_was_lost_to_the_byte_limit_is_found_as_dropped,
     an_old_request_is_not_shown_with_new_settings,
@@ -169,4 +170,24 @@ async fn a_dropped_event_is_not_mistaken_for_a_delivered_one_with_its_id(kind: S
         assert_eq!(json!([event["state"], event["payload"]]), json!([state, [2]]));
         service.post(&format!("{endpoint}/events/e/resend"), "").await;
     }
+}
+
+async fn a_dropped_copy_does_not_make_a_delivered_event_a_dropped_one(kind: StoreKind) {
+    let service = Service::with_limits(kind, Limits { log_attempts: 2, log_events: 2, ..Limits::default() }).await;
+    let endpoint = service.endpoint().await;
+    service.append(&endpoint, "e").await;
+    service.attempt_for(&endpoint, 1).await;
+    service.post(&format!("{endpoint}/events/e/resend"), "").await;
+    service.post(&format!("{endpoint}/disable"), "").await;
+    service.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await;
+    assert_eq!(state(&service, &endpoint, "e").await, json!(["delivered", null]));
+    for (state, matched) in [("dropped", 0), ("delivered", 1)] {
+        let request = json!({"dry_run": true, "filter": {"state": state}}).to_string();
+        assert_eq!(service.post(&format!("{endpoint}/replay"), &request).await.body["matched"], matched, "{state}");
+    }
+    for number in 0..9 {
+        service.append(&endpoint, &format!("later-{number}")).await;
+        service.attempt_for(&endpoint, 1).await;
+    }
+    assert_eq!(state(&service, &endpoint, "e").await, json!([null, null]), "its delivery has left the log");
 }

@@ -70,3 +70,21 @@ async fn a_cancelled_replay_resends_nothing_more() {
     assert_eq!(service.requests("a").len(), first);
     assert_eq!(service.store.dropped(&workspace, &endpoint, Seek::First, 500).await.unwrap().len(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_replay_of_both_sources_sends_the_older_events_and_leaves_the_others_to_the_archive() {
+    let (service, workspace, endpoint) = service_with_outage().await;
+    for id in ["older", "archived"] {
+        service.publish(&workspace, id, 1).await;
+        advance(6 * MINUTE).await;
+    }
+    let since_ms = Some(service.store.resendable(&workspace, &endpoint, 1, 1).await.unwrap()[0].received_ms);
+    let first = service.requests("a").len();
+    let filter = ReplayFilter { archive_since_ms: since_ms, ..ReplayFilter::default() };
+    assert!(service.store.put_replay(&workspace, &endpoint, &Replay { filter, ..replay_of_all() }).await.unwrap());
+    advance(MINUTE).await;
+    assert_eq!(event_ids(&service.requests("a")[first..]), ["older"]);
+    let replay = service.store.replay(&workspace, &endpoint).await.unwrap().unwrap();
+    assert_eq!((replay.state, replay.resent, replay.after), (ReplayState::Running, 1, 0));
+    assert_eq!(replay.filter, ReplayFilter { archive: true, since_ms, ..ReplayFilter::default() });
+}

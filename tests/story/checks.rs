@@ -137,7 +137,8 @@ impl fmt::Display for Findings {
 pub async fn compare(site: &impl FrontEnds, truth: &Truth, sample: &[String], runs_commands: bool) -> Findings {
     let endpoint = site.json(&truth.route("")).await;
     let sequence = site.rows(&truth.route("/sequence")).await;
-    let mut comparison = Comparison { site, truth, endpoint, sequence, findings: Findings::default() };
+    let dropped = site.rows(&truth.route("/dropped")).await;
+    let mut comparison = Comparison { site, truth, endpoint, sequence, dropped, findings: Findings::default() };
     comparison.api(sample).await;
     comparison.console(sample).await;
     if runs_commands {
@@ -151,6 +152,7 @@ struct Comparison<'a, F> {
     truth: &'a Truth,
     endpoint: Value,
     sequence: Vec<Value>,
+    dropped: Vec<Value>,
     findings: Findings,
 }
 
@@ -172,6 +174,8 @@ impl<F> Comparison<'_, F> {
         let is_true = match state {
             "delivered" => is_accepted,
             "waiting" => may_be_undelivered && self.waits(id),
+            // The dropped list says which of its events are copies. The mere record of a drop does not.
+            "dropped" if is_accepted && self.dropped.iter().any(|row| id_of(row) == id) => false,
             "dropped" => may_be_undelivered && !self.waits(id),
             "skipped" => may_be_undelivered && truth.erased.contains(id),
             "unknown" => !truth.must_be_known(id) && (!self.waits(id) || truth.erased.contains(id)),

@@ -13,9 +13,11 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod checks;
+mod long_replay;
 mod outage;
 mod owner;
 mod receivers;
+mod reused_id;
 mod site;
 
 use std::collections::BTreeSet;
@@ -50,6 +52,8 @@ fn what_is_said_about_events_is_what_happened() {
         checks::AUTOMATIC_TRY,
         owner::ONLY_DROPPED,
         owner::CONFIRMED_COUNT,
+        owner::BATCHES,
+        reused_id::LATEST_EDITION,
     ] {
         assert!(tested.contains(promise), "no seed has tested that {promise}");
     }

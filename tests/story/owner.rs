@@ -10,12 +10,14 @@ use tokio::time::sleep;
 
 use crate::checks::{self, Findings, FrontEnds, Truth, between, id_of, number_of, words};
 use crate::receivers::Behaviour;
+use crate::reused_id::DEDUPE_WINDOW;
 use crate::site::Site;
 
 pub const CONFIRMED_COUNT: &str = "a confirmation counts what is sent";
 pub const ONLY_DROPPED: &str = "a replay of dropped events sends none that has arrived";
+pub const BATCHES: &str = "only an endpoint with batches gets them";
 
-const WORKSPACE: &str = "/v1/workspaces/acme";
+pub const WORKSPACE: &str = "/v1/workspaces/acme";
 const NAMES: [&str; 2] = ["billing", "warehouse"];
 const CONTACTS: u64 = 6;
 const STEPS: usize = 30;
@@ -28,6 +30,10 @@ pub struct Owner {
     /// The options and the steps so far.
     pub diary: Vec<String>,
     pub has_preset: bool,
+    /// Whether the store's log is large enough for all attempts.
+    keeps_all_attempts: bool,
+    /// Whether it also keeps the payloads of many events.
+    pub keeps_all_records: bool,
     /// The events that the owner has skipped or discarded, with the index of their endpoint.
     pub given_up: BTreeSet<(usize, String)>,
     /// The index of the endpoint that the steps are about.
@@ -63,7 +69,9 @@ impl Owner {
             owner.expect_losses_to_be_told().await;
             owner.get_everything_back().await;
             owner.compare(false).await;
+            owner.compare_a_batch_member().await;
         }
+        owner.reuse_an_id().await;
         owner
     }
 
@@ -73,6 +81,7 @@ impl Owner {
         let mut one_of = |values: [&'static str; 2]| values[random.random_range(0..2)];
         let mut options = vec![
             ("retry-delays", "2s,3s,4s"),
+            ("dedupe-window", DEDUPE_WINDOW),
             ("max-event-bytes", "1000"),
             ("quota-limit", one_of(["9", "30"])),
             ("backlog-max-bytes", one_of(["1500", "2200"])),
@@ -102,8 +111,14 @@ impl Owner {
             if random.random_bool(0.2) {
                 new["on_exhausted"] = json!(if has_preset { "drop" } else { "hold" });
             }
+            if random.random_bool(0.35) {
+                new["batch"] = json!({"max_events": 4});
+            }
             let created = site.change("POST", &format!("{WORKSPACE}/endpoints"), new).await.unwrap();
-            diary.push(format!("{name}: {} lanes, {}", created["lanes"], created["on_exhausted"]));
+            diary.push(format!(
+                "{name}: {} lanes, {}, batch {}",
+                created["lanes"], created["on_exhausted"], created["batch"]
+            ));
             endpoints.push(Truth {
                 workspace: "acme".to_owned(),
                 endpoint: created["id"].as_str().unwrap().to_owned(),
@@ -114,12 +129,15 @@ impl Owner {
         }
         // The archive begins in the background.
         sleep(Duration::from_secs(5)).await;
+        let keeps_all_attempts = options.contains(&("log-events", "5000"));
         let findings = Findings::default();
         Self {
             site,
             findings,
             diary,
             has_preset,
+            keeps_all_attempts,
+            keeps_all_records: keeps_all_attempts && options.contains(&("log-payloads", "50")),
             given_up: BTreeSet::new(),
             at: 0,
             endpoints,
@@ -130,7 +148,7 @@ impl Owner {
 
     async fn step(&mut self) {
         let contact = self.random.random_range(0..CONTACTS);
-        match self.random.random_range(0..20) {
+        match self.random.random_range(0..21) {
             0..3 => {
                 let count = self.one_of(&[1, 2, 4, 12]);
                 self.publish(count).await;
@@ -167,6 +185,7 @@ impl Owner {
                 self.post("/replay", json!({"archive": from_archive, "filter": filter})).await;
             }
             18 => self.edit().await,
+            19 => self.confirm_late().await,
             _ => self.erase(contact).await,
         }
     }
@@ -258,7 +277,6 @@ impl Owner {
     /// Replays the dropped events of an idle endpoint whose receiver works.
     pub async fn replay_dropped(&mut self, from_archive: bool, since: &str) {
         let before = self.truth();
-        let sequence = self.site.rows(&before.route("/sequence")).await;
         let mut request = json!({"archive": from_archive, "filter": {"state": "dropped", "since": since}});
         request["dry_run"] = json!(true);
         let counted = self.site.change("POST", &before.route("/replay"), request.clone()).await.unwrap();
@@ -268,10 +286,8 @@ impl Owner {
         let replay = self.site.json(&before.route("/replay")).await;
         let sent = self.truth().requests.split_off(before.requests.len());
         for request in &sent {
-            // The dropped list also has the dropped copies of delivered events.
-            let newest = sequence.iter().filter(|entry| id_of(entry) == request.id).map(number_of).max();
-            let accepted = before.accepted_as(&request.id);
-            let was_missing = accepted.is_none() || !from_archive && (newest.is_none() || accepted < newest);
+            // The store sends a dropped copy if the event's delivery has left its log.
+            let was_missing = before.accepted_as(&request.id).is_none() || !from_archive && !self.keeps_all_attempts;
             self.findings.expect(ONLY_DROPPED, was_missing, || format!("{request:?}"));
         }
         let evidence =
@@ -284,23 +300,41 @@ impl Owner {
         self.findings.expect("what a replay has resent arrives", replay["resent"] == sent.len(), evidence);
     }
 
-    /// Presses *Send again* above a list, and confirms.
-    async fn send_again(&mut self, list: &str) {
+    /// Presses *Send again* above a list. Returns the form that asks for confirmation.
+    async fn ask_to_send(&mut self, list: &str) -> Option<String> {
         self.diary.push(format!("send {list} again"));
-        let before = self.truth();
-        let path = before.page("/replay");
-        let list = self.site.found(&before.page(list)).await.unwrap();
-        let Some(button) = between(&list, "<form class=\"send-again", "</form>").next().map(hidden_fields) else {
-            return;
-        };
-        let page = self.site.request("POST", &path, button).await.into_body();
-        let Some(form) = between(&page, "question\"", "</form>").next() else { return };
-        assert_eq!(self.site.request("POST", &path, hidden_fields(form)).await.status(), 303);
+        let truth = self.truth();
+        let list = self.site.found(&truth.page(list)).await.unwrap();
+        let button = hidden_fields(between(&list, "<form class=\"send-again", "</form>").next()?);
+        let page = self.site.request("POST", &truth.page("/replay"), button).await.into_body();
+        between(&page, "question\"", "</form>").next().map(str::to_owned)
+    }
+
+    /// Confirms, and waits for the end of the replay. Returns the count that the form has given.
+    async fn confirm(&self, form: &str) -> usize {
+        assert_eq!(self.site.request("POST", &self.truth().page("/replay"), hidden_fields(form)).await.status(), 303);
         self.until_idle().await;
-        let question = words(form);
-        let count = question.split(' ').find_map(|word| word.parse().ok());
+        words(form).split(' ').find_map(|word| word.parse().ok()).unwrap()
+    }
+
+    /// Asks while events may wait, and confirms when they are delivered.
+    async fn confirm_late(&mut self) {
+        let Some(form) = self.ask_to_send("/attempts").await else { return };
+        sleep(Duration::from_secs(1)).await;
+        self.repair().await;
+        let before = self.truth().requests.len();
+        let count = self.confirm(&form).await;
+        let sent = self.truth().requests.len() - before;
+        self.findings.expect("no more is sent than was confirmed", sent <= count, || format!("{sent} for {count}"));
+    }
+
+    /// Sends the events of a list again, to an idle endpoint.
+    async fn send_again(&mut self, list: &str) {
+        let before = self.truth();
+        let Some(form) = self.ask_to_send(list).await else { return };
+        let count = self.confirm(&form).await;
         let sent = self.truth().requests.len() - before.requests.len();
-        self.findings.expect(CONFIRMED_COUNT, count == Some(sent), || format!("{sent}: {question}"));
+        self.findings.expect(CONFIRMED_COUNT, count == sent, || format!("{sent}: {}", words(&form)));
         // Dropped copies of delivered events may stay.
         let dropped = self.site.rows(&before.route("/dropped")).await;
         let mut left = Vec::from_iter(dropped.iter().map(id_of));
@@ -338,6 +372,14 @@ impl Owner {
     pub async fn compare(&mut self, runs_commands: bool) {
         let id = self.one_of(&self.truth().published);
         self.compare_with(id, runs_commands).await;
+    }
+
+    async fn compare_a_batch_member(&mut self) {
+        let member = self.site.receivers.with(&self.truth().endpoint, |receiver| receiver.later_members.pop());
+        let Some(id) = member else { return };
+        let endpoint = self.endpoint().await;
+        self.findings.expect(BATCHES, endpoint["batch"].is_object(), || endpoint.to_string());
+        self.compare_with(id, false).await;
     }
 
     /// Runs the checks, and again if the service has moved on meanwhile.

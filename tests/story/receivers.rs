@@ -13,6 +13,7 @@ use recadero::webhook::{Request, Sender};
 use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Postponed};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::reporting::notice::Notice;
+use serde_json::{Value, json};
 
 use crate::checks::Received;
 
@@ -28,7 +29,12 @@ pub enum Behaviour {
 #[derive(Default)]
 pub struct Receiver {
     pub behaviour: Behaviour,
+    /// An accepted batch counts once for each member. A refused one counts for its first member only, as in the log.
     pub requests: Vec<Received>,
+    /// The `edition` of each event that has one, with the answer.
+    pub editions: Vec<(u64, u16)>,
+    /// The events that were accepted behind the first member of a batch.
+    pub later_members: Vec<String>,
 }
 
 pub struct Receivers {
@@ -49,22 +55,36 @@ impl Sender for Receivers {
         let host = request.url.host_str().unwrap();
         let endpoint = endpoints.iter().find(|endpoint| endpoint.config.url.contains(host)).unwrap();
         let header = |name: &str| request.headers[name].to_str().unwrap();
-        let body: serde_json::Value = serde_json::from_slice(&request.body).unwrap();
+        let body: Value = serde_json::from_slice(&request.body).unwrap();
+        let first_sequence: u64 = header("x-webhook-sequence").parse().unwrap();
+        let members = match body["events"].as_array() {
+            Some(members) => members.clone(),
+            None => vec![json!({"id": header("webhook-id"), "sequence": first_sequence, "payload": body})],
+        };
         let status = self.with(endpoint.id.as_str(), |receiver| {
             let status = match receiver.behaviour {
                 Behaviour::Answers(status) => status,
-                Behaviour::Refuses(contact) if body["contact"]["id"] == contact => 422,
+                Behaviour::Refuses(contact) if members.iter().any(|it| it["payload"]["contact"]["id"] == contact) => {
+                    422
+                }
                 Behaviour::Works | Behaviour::Refuses(_) => 200,
             };
-            receiver.requests.push(Received {
-                id: header("webhook-id").to_owned(),
-                sequence: header("x-webhook-sequence").parse().unwrap(),
-                attempt: header("x-webhook-attempt").parse().unwrap(),
-                status,
-                path: request.url.path().to_owned(),
-                has_own_header: request.headers.contains_key("x-setting"),
-                was_disabled: Some(endpoint.disabled.is_some()),
-            });
+            for (place, member) in members.iter().enumerate().filter(|(place, _)| *place == 0 || status == 200) {
+                let id = member["id"].as_str().unwrap().to_owned();
+                if place > 0 {
+                    receiver.later_members.push(id.clone());
+                }
+                receiver.editions.extend(member["payload"]["edition"].as_u64().map(|edition| (edition, status)));
+                receiver.requests.push(Received {
+                    id,
+                    sequence: member["sequence"].as_u64().unwrap(),
+                    attempt: if place == 0 { header("x-webhook-attempt").parse().unwrap() } else { 1 },
+                    status,
+                    path: request.url.path().to_owned(),
+                    has_own_header: request.headers.contains_key("x-setting"),
+                    was_disabled: Some(endpoint.disabled.is_some()),
+                });
+            }
             status
         });
         Ok(FinishedAttempt::new(AttemptResult::Response { status, excerpt: String::new() }, Duration::ZERO))

@@ -9,12 +9,12 @@ use crate::console::{Browser, link, location};
 use crate::service::{HttpResponse, StoreKind, lane};
 
 promises! {
-    send_again_leaves_out_the_events_that_waited_at_the_count_or_warns,
+    send_again_leaves_out_the_events_that_waited_at_the_count,
     a_search_refuses_a_pattern_as_its_type,
     send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept,
     send_again_says_if_it_has_only_the_recent_events,
     send_again_finds_dropped_events_that_the_archive_has_no_payload_of,
-    send_again_names_the_events_from_before_the_archive,
+    send_again_includes_the_events_from_before_the_archive,
     send_again_takes_the_events_that_were_dropped_in_a_period_and_arrived_before_it,
     a_replay_without_archive_says_when_the_archive_reaches_further_back,
 }
@@ -101,28 +101,27 @@ async fn send_again_finds_dropped_events_that_the_archive_has_no_payload_of(kind
     assert!(question.contains("Resend 1 event?"), "{question}");
 }
 
-async fn send_again_names_the_events_from_before_the_archive(kind: StoreKind) {
+async fn send_again_includes_the_events_from_before_the_archive(kind: StoreKind) {
     let it = Archived::start(kind).await;
     let endpoint = it.endpoint().await;
     it.put("/v1/workspaces/acme", r#"{"plan": "advanced", "log_days": 1}"#).await;
     it.drop_event(&endpoint, "lost").await;
     it.after(2 * DAY).await.deliver_new(&endpoint, names("e", 0..70)).await;
     let mut browser = Browser::of(&it, "acme", false).await;
-    let question = ask(&mut browser, &endpoint, "attempts").await.text;
-    assert!(
-        question.contains("Resend 70 events?") && question.contains("leaves out 1 event from before"),
-        "{question}"
-    );
+    let question = ask(&mut browser, &endpoint, "attempts").await;
+    assert!(question.text.contains("Resend 71 events?") && !question.text.contains("leaves out"), "{question:?}");
     assert!(ask(&mut browser, &endpoint, "attempts?until=2026-01-02").await.text.contains("Resend 1 event?"));
     let counted = it.post(&format!("{endpoint}/replay"), r#"{"dry_run": true}"#).await.body;
     assert_eq!([&counted["archive_matched"], &counted["older_matched"]], [70, 1], "{counted}");
     let of_archive = r#"{"dry_run": true, "archive": true, "filter": {"since": "2025-12-01"}}"#;
     let counted = it.post(&format!("{endpoint}/replay"), of_archive).await.body;
     assert_eq!([&counted["matched"], &counted["older_matched"]], [70, 1], "{counted}");
+    location(&submit(&mut browser, &question, "question").await);
+    assert_eq!(it.get(&format!("{endpoint}/replay")).await.body["matched"], 71);
 }
 
-async fn send_again_leaves_out_the_events_that_waited_at_the_count_or_warns(kind: StoreKind) {
-    for (pause, may_grow) in [(SECOND, false), (std::time::Duration::ZERO, true)] {
+async fn send_again_leaves_out_the_events_that_waited_at_the_count(kind: StoreKind) {
+    for pause in [SECOND, std::time::Duration::ZERO] {
         let it = Archived::start(kind).await;
         let endpoint = it.endpoint().await;
         it.append(&endpoint, "delivered").await;
@@ -133,10 +132,10 @@ async fn send_again_leaves_out_the_events_that_waited_at_the_count_or_warns(kind
         let mut browser = Browser::of(&it, "acme", false).await;
         let question = ask(&mut browser, &endpoint, "attempts").await;
         assert!(question.text.contains("Resend 1 event?"), "{question:?}");
-        assert_eq!(question.text.contains("The number can grow"), may_grow, "{question:?}");
+        it.pass(SECOND);
         it.deliver(&endpoint).await;
         location(&submit(&mut browser, &question, "question").await);
-        assert_eq!(it.get(&format!("{endpoint}/replay")).await.body["matched"], 1 + u64::from(may_grow));
+        assert_eq!(it.get(&format!("{endpoint}/replay")).await.body["matched"], 1);
     }
 }
 

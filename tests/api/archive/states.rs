@@ -256,7 +256,8 @@ async fn copies_that_the_previous_format_does_not_record_are_found_by_their_atte
     let endpoint = it.endpoint().await;
     it.drop_event(&endpoint, "resent").await;
     resend(&it, &endpoint, "resent").await;
-    assert_eq!(it.get(&format!("{endpoint}/events/resent")).await.body["state"], "waiting");
+    assert_eq!(state(&it, &endpoint, "resent").await, "waiting");
+    assert_eq!(count(&it, &endpoint, of_dropped(true)).await, 0);
 }
 
 #[tokio::test]

@@ -9,6 +9,7 @@ mod archive;
 mod checks;
 mod customers;
 mod event_log;
+mod mails;
 mod operator;
 mod oracle;
 mod site;
@@ -113,6 +114,7 @@ async fn live(name: &str, steps: &[Step]) {
     life.check_the_end().await;
     life.check_event_logs().await;
     life.check_what_is_said().await;
+    life.check_mails();
     println!("life {name} has passed");
 }
 

@@ -8,7 +8,7 @@ impl<F: FrontEnds> Comparison<'_, F> {
     pub async fn api(&mut self, sample: &[String]) {
         self.sequence();
         self.attempts().await;
-        self.dropped_list().await;
+        self.dropped_list();
         for id in sample {
             self.event(id).await;
         }
@@ -56,9 +56,9 @@ impl<F: FrontEnds> Comparison<'_, F> {
         }
     }
 
-    async fn dropped_list(&mut self) {
+    fn dropped_list(&mut self) {
         let truth = self.truth;
-        let rows = self.site.rows(&truth.route("/dropped")).await;
+        let rows = self.dropped.clone();
         let summary = &self.endpoint["dropped"];
         self.findings.expect("dropped events are counted", summary["events"] == rows.len(), || summary.to_string());
         for row in &rows {

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::Life;
 use super::checks::Received;
+use super::mails::DISABLED;
 use super::site::Site;
-use crate::faults::installation::set_plan;
 use crate::faults::ledger::{ConfirmedEvent, Ledger};
 use crate::rig::publish::Publisher;
 use crate::rig::receiver::{Receiver, Response};
@@ -73,7 +73,8 @@ impl Customers {
         .await;
         let mut endpoints = Vec::new();
         for tenant in TENANTS {
-            set_plan(&site.processes[0], &format!("w{tenant}")).await;
+            let workspace = json!({"plan": "advanced", "notify": [address_of(tenant)], "locale": "en"});
+            site.api("PUT", &format!("/v1/workspaces/w{tenant}"), workspace).await;
             let list = format!("/v1/workspaces/w{tenant}/endpoints");
             let created =
                 site.api("POST", &list, json!({"url": format!("{}/w{tenant}", receiver.url()), "events": ["*"]})).await;
@@ -109,6 +110,10 @@ pub async fn new_token(site: &Site) -> String {
     site.api("POST", "/v1/workspaces/w0/tokens", json!({"name": "n"})).await["token"].as_str().unwrap().to_owned()
 }
 
+pub fn address_of(tenant: usize) -> String {
+    format!("owner@w{tenant}.test")
+}
+
 pub fn personal_data(tenant: usize, contact: u64) -> String {
     format!("words of contact {contact} in w{tenant}")
 }
@@ -132,6 +137,7 @@ impl Life {
             self.publish().await;
             let is_disabled = async || self.site.get(&self.customers.endpoints[FAILING]).await["status"] == "disabled";
             until("the failing endpoint is disabled", TIMEOUT, is_disabled).await;
+            self.until_mailed(DISABLED).await;
         }
     }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::Life;
 use super::customers::{ERASING, FAILING, STEADY, TENANTS, personal_data};
+use super::mails::RECOVERED;
 use crate::rig::{TIMEOUT, until};
 
 /// The gauges of alerts that say that work stands still.
@@ -71,12 +72,16 @@ impl Life {
         if !self.site.has_preset {
             self.toggle_preset().await;
         }
+        let was_disabled = self.site.get(&self.customers.endpoints[FAILING]).await["status"] == "disabled";
         self.customers.is_failing.store(false, Ordering::SeqCst);
         self.until_archived().await;
         until("the endpoint that has failed recovers by itself", TIMEOUT, async || {
             self.site.get(&self.customers.endpoints[FAILING]).await["backlog"]["events"] == 0
         })
         .await;
+        if was_disabled {
+            self.until_mailed(RECOVERED).await;
+        }
         self.check_that_work_goes_on().await;
         self.check_losses().await;
         for tenant in TENANTS {

@@ -12,6 +12,7 @@ use crate::faults::proxy::Proxy;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
 use crate::rig::redis::{Aof, Options, Redis};
+use crate::rig::smtp::{self, Smtp};
 use crate::rig::{TIMEOUT, until};
 
 pub struct Site {
@@ -20,6 +21,7 @@ pub struct Site {
     /// The address of Redis, which moves in a failover.
     pub address: Proxy,
     pub rabbit: Rabbit,
+    pub smtp: Smtp,
     pub folder: TempDir,
     pub has_preset: bool,
     pub has_archive: bool,
@@ -31,12 +33,14 @@ pub struct Site {
 
 impl Site {
     pub async fn start() -> Self {
-        let (redis, rabbit) = tokio::join!(start_redis(), Rabbit::shared());
+        let (redis, rabbit, smtp) =
+            tokio::join!(start_redis(), Rabbit::shared(), Smtp::start(smtp::Options::default()));
         let mut site = Self {
             processes: Vec::new(),
             address: Proxy::to(redis.port()).await,
             redis,
             rabbit,
+            smtp,
             folder: tempfile::tempdir().unwrap(),
             has_preset: true,
             has_archive: true,
@@ -69,6 +73,8 @@ impl Site {
             .with("RECADERO_TIMEOUT", "2s")
             .with("RECADERO_RETRY_DELAYS", "50ms,50ms,50ms")
             .with("RECADERO_GENTLE_ENABLE", "false")
+            .with("RECADERO_SMTP_URL", &self.smtp.url())
+            .with("RECADERO_MAIL_FROM", "hooks@platform.test")
             .with("RECADERO_TOKEN_KEYS", ADMIN_TOKEN)
             .with("RECADERO_ENCRYPTION_KEYS", &keys.join(","))
             .with("RECADERO_ENCRYPT_PAYLOADS", "true")

@@ -52,7 +52,7 @@ impl Life {
         }
     }
 
-    fn truth(&self, tenant: usize) -> Truth {
+    pub fn truth(&self, tenant: usize) -> Truth {
         let customers = &self.customers;
         let published = Vec::from_iter(customers.events_of(tenant).map(|event| event.id.clone()));
         let erased = customers.events_of(ERASING).filter(|event| customers.erased.contains_key(&event.contact));

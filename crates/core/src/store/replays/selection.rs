@@ -112,11 +112,17 @@ fn select(filter: &ReplayFilter, copies: &[&StoredCopy], log: &[&Attempt]) -> Ve
     }
     let matches = |copy: &StoredCopy| {
         // Without a record of a delivery, a drop counts. An event had better arrive twice than never.
-        let decided = facts.of_event(copy.first_seq(), None);
-        let delivery = decided.filter(|fact| fact.state == Some(EventState::Delivered));
-        let end = delivery.unwrap_or(copy.fact());
-        // A filter treats delivered and skipped events alike.
-        filter.matches_in(copy.event.clone(), Some((end.state.unwrap_or(EventState::Delivered), end.at_ms)))
+        let decided = facts.of_event(copy.first_seq(), None).and_then(|fact| fact.state);
+        let (state, ended_ms) = match copy.event.dropped {
+            Some((_, at_ms)) if decided == Some(EventState::Delivered) => (EventState::Delivered, at_ms),
+            Some((reason, at_ms)) => (EventState::Dropped(reason), at_ms),
+            // A filter treats delivered and skipped events alike.
+            None => {
+                let row = log.iter().rfind(|row| row.seq == copy.event.seq);
+                (EventState::Delivered, row.map_or(copy.event.received_ms, |row| row.at_ms))
+            }
+        };
+        filter.matches_in(copy.event.clone(), Some((state, ended_ms)))
     };
     let place_of = |source: &StoredCopy| {
         let first = copies.iter().find(|copy| copy.first_seq() == source.first_seq() && matches(copy));
