@@ -422,6 +422,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         signature: rules.signature,
         memory_max: limits.redis_max_memory,
         evict_behind: limits.evict_behind,
+        backlog_borrow: limits.backlog_borrow,
         id_conflicts: rules.id_conflicts,
         user_agent: rules.user_agent,
         archive: None,

@@ -25,7 +25,7 @@ use recadero_core::settings::policy::{MailServer, OnExhausted, Policy};
 use recadero_core::store::MembershipStore;
 use recadero_core::store::Store;
 use recadero_core::store::StoreError;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_HOLDING};
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_BORROWING, FORMAT_EVENT_LOG, FORMAT_HOLDING};
 use recadero_core::webhook::Sender;
 use recadero_delivery::egress::judged;
 use recadero_intake::router::WHOLE_LANES_MAX;
@@ -315,6 +315,7 @@ async fn open_store(
     let holds = options.policy.on_exhausted == OnExhausted::Hold;
     let archives = options.policy.archive.is_some();
     let keeps_unrouted = options.policy.keeps_unrouted_events();
+    let borrows = options.policy.backlog_borrow;
     let store = RedisStore::open_renewing(options, renewal, telemetry).await?;
     if holds && store.format() < FORMAT_HOLDING {
         tracing::warn!("RECADERO_ON_EXHAUSTED has no effect until `recadero migrate` has finished the upgrade");
@@ -324,6 +325,9 @@ async fn open_store(
     }
     if keeps_unrouted && store.format() < FORMAT_EVENT_LOG {
         tracing::warn!("RECADERO_ARCHIVE_EVENTS has no effect until `recadero migrate` has finished the upgrade");
+    }
+    if borrows && store.format() < FORMAT_BORROWING {
+        tracing::warn!("RECADERO_BACKLOG_BORROW has no effect until `recadero migrate` has finished the upgrade");
     }
     match store.try_durability().await {
         Err(StoreError::NotDurable(detail)) => tracing::warn!(detail, "Redis lacks a replica; events stay in RabbitMQ"),

@@ -457,6 +457,10 @@ pub struct Limits {
     #[arg(long, env = "RECADERO_BACKLOG_MAX_BYTES", value_name = "SIZE")]
     #[arg(default_value = "64MiB", value_parser = size(1..=1 << 40))]
     pub backlog_max_bytes: u64,
+    /// Let a backlog grow to fifty times these two limits while Redis has free memory. It needs a known memory limit
+    #[arg(long, env = "RECADERO_BACKLOG_BORROW", value_name = "BOOL")]
+    #[arg(default_value = "false", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+    pub backlog_borrow: bool,
     /// Memory limit of each Redis primary whose maxmemory is unset or hidden; near it, history is cut and then the largest
     /// backlogs are evicted, and at it the intake waits
     #[arg(long, env = "RECADERO_REDIS_MAX_MEMORY", value_name = "SIZE", value_parser = size(1 << 20..=1 << 50))]

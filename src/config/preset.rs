@@ -1,18 +1,22 @@
 //! `RECADERO_PRESET`: other defaults for several options at once.
 //!
-//! A preset is a table of values that stand in for unset options, before anything is parsed. No other code knows of it,
+//! A preset is a table of values that stand in for unset options, before they are checked. No other code knows of it,
 //! so each of its parts is an option that can be set alone, and that wins.
+
+use clap::ArgMatches;
+use recadero_core::settings::policy::Limits;
 
 /// The name of the only preset.
 pub const GENERAL: &str = "general";
 
 /// What a platform expects that has its own event types and no plans. `docs/reference/configuration.md` has this table.
-pub const GENERAL_DEFAULTS: [(&str, &str); 10] = [
+pub const GENERAL_DEFAULTS: [(&str, &str); 11] = [
     ("success", "2xx"),
     ("on-exhausted", "hold"),
     ("quota-scope", "endpoint"),
     ("recovery", "1m,5m,15m"),
     ("recover-by-default", "true"),
+    ("backlog-borrow", "true"),
     ("entitled-plans", "*"),
     ("unknown-event-types", "accept"),
     ("all-includes-unknown", "true"),
@@ -20,8 +24,19 @@ pub const GENERAL_DEFAULTS: [(&str, &str); 10] = [
     ("console-wording", "general"),
 ];
 
-/// The default that a preset gives the option with this flag.
-pub fn default_of(preset: Option<&str>, flag: &str) -> Option<String> {
+/// The default that a preset gives the option with this flag. `own` has the options without the preset's values.
+pub fn default_of(preset: Option<&str>, flag: &str, own: &ArgMatches) -> Option<String> {
+    // An operator who has chosen a limit does not expect fifty times as much.
+    if flag == "backlog-borrow" && has_own_backlog_limit(own) {
+        return None;
+    }
     let part = GENERAL_DEFAULTS.iter().find(|(name, _)| preset == Some(GENERAL) && *name == flag);
     part.map(|(_, value)| (*value).to_owned())
+}
+
+/// This compares values, because the chart sets both options even if they have their defaults.
+fn has_own_backlog_limit(own: &ArgMatches) -> bool {
+    let differs = |id: &str, default: u64| matches!(own.try_get_one::<u64>(id), Ok(Some(value)) if *value != default);
+    let defaults = Limits::default();
+    differs("backlog_max_events", defaults.backlog_events) || differs("backlog_max_bytes", defaults.backlog_bytes)
 }

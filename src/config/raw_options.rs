@@ -148,12 +148,20 @@ impl<T: Args> RawOptions<T> {
             text.map_err(|problem| ConfigError::new(flag(argument), problem))
         };
         let preset = arguments.iter().find(|argument| flag(argument) == "preset").map(normal).transpose()?.flatten();
+        let mut unset = Vec::new();
         for argument in &arguments {
-            let text = normal(argument)?.or_else(|| preset::default_of(preset.as_deref(), flag(argument)));
-            flags.extend(text.map(|text| format!("--{}={text}", flag(argument))));
+            match normal(argument)? {
+                Some(text) => flags.push(format!("--{}={text}", flag(argument))),
+                None => unset.push(flag(argument)),
+            }
         }
         let command = T::augment_args(Command::new("options").no_binary_name(true));
-        let matches = command.mut_args(|argument| argument.env(Resettable::Reset)).try_get_matches_from(flags)?;
+        let mut command = command.mut_args(|argument| argument.env(Resettable::Reset));
+        let own = command.try_get_matches_from_mut(&flags)?;
+        for name in unset {
+            flags.extend(preset::default_of(preset.as_deref(), name, &own).map(|text| format!("--{name}={text}")));
+        }
+        let matches = command.try_get_matches_from(flags)?;
         Ok(T::from_arg_matches(&matches)?)
     }
 

@@ -9,6 +9,7 @@
 //! `RECADERO_FAULTS=full` makes them longer.
 
 mod behind;
+mod borrowing;
 mod broker;
 mod clock;
 mod cluster;
@@ -21,6 +22,7 @@ pub mod installation;
 mod isolation;
 mod ledger;
 mod life;
+mod long_outage;
 mod lost_data;
 mod memory;
 mod network;

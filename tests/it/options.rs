@@ -102,6 +102,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("max-slow", &["-1"]),
     ("backlog-max-events", &["0"]),
     ("backlog-max-bytes", &["0", "64XB"]),
+    ("backlog-borrow", &["yes"]),
     ("evict-behind", &["yes"]),
     ("backlog-max-age", &["0s", "72"]),
     ("dropped-max-events", &["-1"]),

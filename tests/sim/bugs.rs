@@ -617,6 +617,12 @@ const PATCHES: &[Patch] = &[
         wrong: "false",
     },
     Patch {
+        bug: Bug::EvictsBeforeBorrowed,
+        file: "crates/delivery/src/memory.rs",
+        correct: "bytes_to_free(node.usage) == 0",
+        wrong: "true",
+    },
+    Patch {
         bug: Bug::DamageStopsMaintenance,
         file: "crates/delivery/src/maintenance.rs",
         correct: "failures.push((partition, error))",

@@ -79,7 +79,7 @@ fn run(scenario: &Scenario) -> (Vec<Entry>, Vec<Violation>) {
         recovery_s: scenario.recovery_s.clone(),
         gentle_enable: scenario.gentle_enable,
         holds: scenario.holds,
-        backlog_events: scenario.backlog_events,
+        backlog_events: scenario.backlog_events * if scenario.profile == Profile::Borrowing { 50 } else { 1 },
         backlog_bytes: scenario.backlog_bytes,
         backlog_age_ms: scenario.backlog_age_s * 1000,
         memory_max: scenario.memory_max,
@@ -173,6 +173,12 @@ mod seeds_with_egress_outages_violate_no_invariant {
 
     // Each shard has consecutive seeds, because their last bits choose what fails.
     shards!((0..128).map(|n| Profile::Egress.seeds().start + n / 8 + n % 8 * 16); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
+mod seeds_with_borrowed_memory_violate_no_invariant {
+    use super::{Profile, check_seeds};
+
+    shards!(Profile::Borrowing.seeds().take(48); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_neighbours_violate_no_invariant {

@@ -197,6 +197,7 @@ bugs! {
     one_failure_stops_lanes OneFailureStopsLanes 1_000_000_045,
     behind_stops_intake BehindStopsIntake 1_000_000_000,
     evicts_small_instead EvictsSmallInstead 1_000_000_000,
+    evicts_before_borrowed EvictsBeforeBorrowed 800_000_000,
     damage_stops_maintenance DamageStopsMaintenance 1_000_000_134,
     damage_stops_replays DamageStopsReplays 1_000_000_170,
     jump_expires_events JumpExpiresEvents 1_000_000_031,

@@ -293,8 +293,8 @@ impl Scenario {
         if profile == Profile::Egress {
             return egress::generate(seed);
         }
-        if profile == Profile::Neighbours {
-            return neighbours::generate(seed);
+        if matches!(profile, Profile::Neighbours | Profile::Borrowing) {
+            return neighbours::generate(profile, seed);
         }
         let mut random = Generator(StdRng::seed_from_u64(seed));
         let workspaces = 1 + random.below(2);

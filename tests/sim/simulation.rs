@@ -77,6 +77,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
         gentle_enable: scenario.gentle_enable,
         on_exhausted: if scenario.holds { OnExhausted::Hold } else { OnExhausted::Drop },
         memory_max: scenario.memory_max,
+        backlog_borrow: scenario.profile == Profile::Borrowing,
         id_conflicts: IdConflicts::Reject,
         archive: (scenario.profile == Profile::Archive).then(|| crate::archive::policy(scenario.seed)),
         ..Policy::default()

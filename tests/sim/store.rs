@@ -46,6 +46,7 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::memory_pressure::borrowing::Borrower;
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero_core::process::roles::Census;
@@ -59,7 +60,7 @@ use tokio::sync::mpsc;
 
 use crate::op_log::{self, ALL, Op, OpLog, format_reply};
 use crate::process::Process;
-use crate::scenario::Scenario;
+use crate::scenario::{Profile, Scenario};
 use crate::trace::{BatchLabel, BatchRow, Trace, TraceEvent};
 use crate::workload::endpoint_id;
 
@@ -87,6 +88,9 @@ pub struct SimStore {
     /// The last measurement of the memory in the trace, if the store has a limit.
     measured: Option<Arc<Mutex<(u64, u64, u64)>>>,
     damage: Arc<Mutex<Vec<Damage>>>,
+    /// The last borrowers in the trace, if backlogs can borrow.
+    borrowers: Option<Arc<Mutex<Vec<String>>>>,
+    backlog_events_max: u64,
 }
 
 /// A dropped event: endpoint, sequence number, event, reason.
@@ -112,6 +116,8 @@ impl SimStore {
             leases: Arc::default(),
             measured: scenario.memory_max.map(|_| Arc::default()),
             damage: Arc::default(),
+            borrowers: (scenario.profile == Profile::Borrowing).then(Arc::default),
+            backlog_events_max: scenario.backlog_events,
         }
     }
 
@@ -293,6 +299,7 @@ impl SimStore {
     /// Writes the memory of the store to the trace, if it has a limit and has changed.
     pub async fn trace_memory(&self) {
         let Some(measured) = &self.measured else { return };
+        self.trace_borrowers().await;
         let used = self.memory.memory_usage().await.unwrap().used;
         let Footprint { spare_deliveries, spare_failures, .. } = self.memory.footprint();
         // The history of a damaged partition cannot be cut, and the footprint does not tell it from the rest.
@@ -302,6 +309,30 @@ impl SimStore {
         if std::mem::replace(&mut *measured.lock().unwrap(), now) != now {
             self.trace.record(TraceEvent::MemoryMeasured { used, spare_deliveries, spare_failures });
         }
+    }
+
+    async fn trace_borrowers(&self) {
+        let Some(traced) = &self.borrowers else { return };
+        let partitions: Vec<_> = (0..self.partitions).map(Partition).collect();
+        let borrowers = self.memory.borrowers(&partitions).await.unwrap();
+        let endpoints: Vec<_> = borrowers.iter().map(|it| it.endpoint.to_string()).collect();
+        if std::mem::replace(&mut *traced.lock().unwrap(), endpoints.clone()) != endpoints {
+            self.trace.record(TraceEvent::BorrowersChanged { endpoints });
+        }
+    }
+
+    async fn evict_borrowed(&self, borrower: &Borrower, bytes: u64, used_min: u64) -> Result<Evicted> {
+        self.trace_memory().await;
+        let dropped_before = self.dropped().await;
+        let evicted = self.memory.evict_borrowed(borrower, bytes, used_min).await?;
+        if evicted.dropped + evicted.deleted > 0 {
+            let left = self.memory.endpoint(&borrower.workspace, &borrower.endpoint).await?.unwrap().backlog_events;
+            let (endpoint, limit) = (borrower.endpoint.to_string(), self.backlog_events_max);
+            self.trace.record(TraceEvent::BorrowedEvicted { endpoint, waiting: evicted.dropped, left, limit });
+            self.trace_dropped_by_limit(&dropped_before).await;
+            self.trace_borrowers().await;
+        }
+        Ok(evicted)
     }
 
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64, is_behind: bool) -> Result<Evicted> {
@@ -563,6 +594,22 @@ impl MaintenanceStore for Connection {
 
     async fn evict_behind(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
         self.process.call(self.store.evict(candidate, bytes, true)).await
+    }
+
+    async fn may_borrow(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
+        self.memory().may_borrow(workspace, endpoint).await
+    }
+
+    async fn borrowers(&self, partitions: &[Partition]) -> Result<Vec<Borrower>> {
+        // Faults strike after a number of calls, and are wasted on one that cannot find anything.
+        if self.store.borrowers.is_none() {
+            return Ok(Vec::new());
+        }
+        self.process.call(self.memory().borrowers(partitions)).await
+    }
+
+    async fn evict_borrowed(&self, borrower: &Borrower, bytes: u64, used_min: u64) -> Result<Evicted> {
+        self.process.call(self.store.evict_borrowed(borrower, bytes, used_min)).await
     }
 
     async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {

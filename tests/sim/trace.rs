@@ -236,6 +236,19 @@ pub enum TraceEvent {
         spare_deliveries: u64,
         spare_failures: u64,
     },
+    /// Other endpoints than before are beyond the plain limits.
+    BorrowersChanged {
+        endpoints: Vec<String>,
+    },
+    /// Events beyond the plain limits were deleted to free memory. An `EventDroppedByLimit` follows for each waiting one.
+    BorrowedEvicted {
+        endpoint: String,
+        waiting: u64,
+        /// The events that still wait.
+        left: u64,
+        /// The plain limit on their number.
+        limit: u64,
+    },
     /// Dropped or waiting events were deleted to free memory.
     EventsEvicted {
         endpoint: String,

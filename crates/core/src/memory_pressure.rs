@@ -4,7 +4,8 @@
 //! therefore gives up, in this order:
 //!
 //! 1. above 70 % of its limit, the [history] of deliveries
-//! 2. above 80 %, which is *memory pressure*, the history of failures, and records that the archive is late for
+//! 2. above 80 %, which is *memory pressure*, the events that backlogs have borrowed room for; then the history of failures,
+//!    and records that the archive is late for
 //! 3. if that is not enough, all records for the archive, and then the dropped and waiting events of inactive endpoints
 //! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind], or
 //!    that an egress outage has postponed
@@ -18,6 +19,8 @@
 //! Rejected: a memory limit per workspace. See `docs/design.md#memory-pressure`.
 
 pub mod behind;
+#[doc(hidden)]
+pub mod borrowing;
 pub mod drain_time;
 pub mod forecast;
 pub mod history;

@@ -236,6 +236,9 @@ pub enum Bug {
     /// The log says that a held event was dropped.
     #[doc(hidden)]
     HeldLoggedAsDropped,
+    /// Events within the limits are evicted while another workspace has borrowed memory.
+    #[doc(hidden)]
+    EvictsBeforeBorrowed,
 }
 
 #[cfg(feature = "testing")]

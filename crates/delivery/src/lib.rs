@@ -92,7 +92,14 @@ impl Deliverer {
             self.components.clone(),
             self.members.clone(),
             self.waker.clone(),
-            Memory::new(self.components.clone(), self.members.clone(), self.waker.clone(), self.histories, delays),
+            Memory::new(
+                self.components.clone(),
+                self.members.clone(),
+                self.waker.clone(),
+                self.histories,
+                delays,
+                self.options.policy.backlog_borrow,
+            ),
             ended.clone(),
         ));
         let member = self.options.member.clone();

@@ -10,6 +10,7 @@ mod cutter;
 mod delays;
 mod findings;
 mod histories;
+mod lender;
 mod look_pause;
 
 use std::collections::BTreeMap;
@@ -28,7 +29,7 @@ use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::StorePart;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::journal::give_way;
-use recadero_core::store::maintenance::MaintenanceStep;
+use recadero_core::store::maintenance::{Evicted, MaintenanceStep};
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
 
@@ -36,6 +37,7 @@ use self::cutter::Cutter;
 pub use self::delays::Delays;
 use self::findings::{Backlog, Findings};
 pub use self::histories::Histories;
+use self::lender::{Lender, Lent};
 use crate::components::Components;
 use crate::members::Members;
 use crate::scheduler::Waker;
@@ -53,6 +55,10 @@ const WARNING_PAUSE: Duration = Duration::from_secs(10 * 60);
 /// Under memory pressure, a journal is cut if its first record has waited this long. That is beyond any interval of the
 /// archive, so its storage is slow or away.
 const JOURNAL_LAG_MS_MAX: u64 = 100_000;
+
+/// The pause before borrowed memory is measured again for its gauge: for each borrower, and if none is to be expected.
+const PAUSE_PER_BORROWER: Duration = Duration::from_millis(50);
+const PAUSE_WITHOUT_BORROWING: Duration = Duration::from_secs(60);
 
 /// What the memory of the store requires of maintenance.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -76,6 +82,11 @@ pub struct Memory {
     findings: BTreeMap<Partition, Findings>,
     histories: Arc<Histories>,
     cutter: Arc<Cutter>,
+    lender: Arc<Lender>,
+    /// Whether this process has `RECADERO_BACKLOG_BORROW`. It takes borrowed memory back either way.
+    lends: bool,
+    /// When the gauge of borrowed memory is due, in monotonic time.
+    report_borrowed_at: Duration,
     /// What is known of each node, by its first partition.
     nodes: BTreeMap<Partition, Node>,
     delays: Arc<Delays>,
@@ -91,6 +102,8 @@ struct Node {
     forecast: Forecast,
     /// The bytes of events that had to be evicted at the last look, and were not.
     events_due: u64,
+    /// The memory that had to be freed at the last look, beyond the history of deliveries.
+    borrowed_due: u64,
 }
 
 impl Memory {
@@ -100,8 +113,10 @@ impl Memory {
         waker: Waker,
         histories: Arc<Histories>,
         delays: Arc<Delays>,
+        lends: bool,
     ) -> Self {
-        let cutter = Arc::new(Cutter::new(components.clone(), members, histories.clone()));
+        let lender = Arc::new(Lender::new(components.clone(), members.clone(), waker.clone()));
+        let cutter = Arc::new(Cutter::new(components.clone(), members, histories.clone(), lender.clone()));
         Self {
             components,
             waker,
@@ -109,6 +124,9 @@ impl Memory {
             findings: BTreeMap::new(),
             histories,
             cutter,
+            lender,
+            lends,
+            report_borrowed_at: Duration::ZERO,
             nodes: BTreeMap::new(),
             delays,
             has_read_reports: false,
@@ -165,13 +183,16 @@ impl Memory {
         self.refused_until.retain(|_, until| *until > now);
         self.warned_until.retain(|_, until| *until > now);
         if history_to_free(usage.fullest) == 0 {
-            self.nodes.values_mut().for_each(|node| node.events_due = 0);
+            self.nodes.values_mut().for_each(|node| (node.events_due, node.borrowed_due) = (0, 0));
             return Ok(urgency.min(Urgency::Watching));
         }
         let nodes = self.read_reports().await?;
         let rule = self.behind_rule(&nodes);
         for node in &nodes {
-            self.relieve_node(node, rule).await;
+            match self.without_borrowed(node).await {
+                Some(node) => self.relieve_node(&node, rule).await,
+                None => self.node(node).events_due = 0,
+            }
         }
         Ok(if self.pressure.is_active() { urgency.max(Urgency::Searching) } else { urgency })
     }
@@ -189,6 +210,24 @@ impl Memory {
                 self.put_report(*partition).await;
             }
         }
+        if now >= self.report_borrowed_at {
+            self.report_borrowed(&nodes).await?;
+        }
+        Ok(())
+    }
+
+    async fn report_borrowed(&mut self, nodes: &[NodeMemory]) -> Result<()> {
+        let mut borrowers = Vec::new();
+        for node in nodes {
+            borrowers.extend(self.lender.borrowers(node).await?);
+        }
+        let bytes = borrowers.iter().map(|borrower| borrower.memory).sum();
+        self.components.telemetry.emit(&TelemetryEvent::MemoryBorrowed { bytes });
+        let pause = match u32::try_from(borrowers.len()).unwrap_or(u32::MAX) {
+            0 if !self.lends => PAUSE_WITHOUT_BORROWING,
+            count => PAUSE_PER_BORROWER * count,
+        };
+        self.report_borrowed_at = self.components.clock.monotonic() + pause;
         Ok(())
     }
 
@@ -233,6 +272,27 @@ impl Memory {
             BehindRule::Evicted
         } else {
             BehindRule::Kept
+        }
+    }
+
+    /// Takes back as much borrowed memory as a node needs. Returns the node as it is afterwards, or `None` while borrowed
+    /// events may be left, which have to go before anything else.
+    async fn without_borrowed(&mut self, node: &NodeMemory) -> Option<NodeMemory> {
+        // As with other events, two looks in a row must require it.
+        let needed = Relief::of(node).failures;
+        let memory = needed.min(std::mem::replace(&mut self.node(node).borrowed_due, needed));
+        if bytes_to_free(node.usage) == 0 {
+            return Some(node.clone());
+        }
+        match self.lender.take_back(node, memory).await.ok()? {
+            Lent::Nothing => Some(node.clone()),
+            Lent::Remaining => None,
+            Lent::TakenBack => {
+                let first = |node: &NodeMemory| node.partitions.first().map(|(first, _)| *first);
+                let after = self.read_reports().await.ok()?.into_iter().find(|after| first(after) == first(node))?;
+                // The store stops when the memory is freed. If the estimates were low, borrowed events are left then.
+                (after.usage.0 + memory > node.usage.0).then_some(after)
+            }
         }
     }
 
@@ -328,26 +388,38 @@ impl Memory {
 
     /// Evicts in one bounded step, and tells of it. Returns the bytes of the bodies.
     async fn evict_step(&self, Backlog { candidate, is_behind, .. }: &Backlog, bytes: u64) -> Result<u64> {
-        let Components { store, telemetry, .. } = &self.components;
+        let store = &self.components.store;
         let EvictionCandidate { workspace, endpoint, .. } = candidate;
         let evicted = if *is_behind {
             store.evict_behind(candidate, bytes).await?
         } else {
             store.evict(candidate, bytes).await?
         };
-        if evicted.deleted > 0 {
-            telemetry.emit(&TelemetryEvent::DroppedEvicted { workspace, endpoint, count: evicted.deleted });
-        }
-        if evicted.dropped > 0 {
-            let (reason, count) = (DropReason::BacklogBytes, evicted.dropped);
-            let dropped = DroppedEvents { reason, workspace: workspace.clone(), endpoint: endpoint.clone(), count };
-            telemetry.emit(&(&dropped).into());
-        }
-        if !evicted.ready.is_empty() {
-            self.waker.notify_ready(evicted.ready);
-        }
-        Ok(evicted.freed_bytes)
+        Ok(report_eviction(&self.components, &self.waker, workspace, endpoint, evicted))
     }
+}
+
+/// Tells of a step of an eviction. Returns the bytes of the bodies.
+fn report_eviction(
+    components: &Components,
+    waker: &Waker,
+    workspace: &WorkspaceId,
+    endpoint: &EndpointId,
+    evicted: Evicted,
+) -> u64 {
+    let telemetry = &components.telemetry;
+    if evicted.deleted > 0 {
+        telemetry.emit(&TelemetryEvent::DroppedEvicted { workspace, endpoint, count: evicted.deleted });
+    }
+    if evicted.dropped > 0 {
+        let (reason, count) = (DropReason::BacklogBytes, evicted.dropped);
+        let dropped = DroppedEvents { reason, workspace: workspace.clone(), endpoint: endpoint.clone(), count };
+        telemetry.emit(&(&dropped).into());
+    }
+    if !evicted.ready.is_empty() {
+        waker.notify_ready(evicted.ready);
+    }
+    evicted.freed_bytes
 }
 
 /// What a call that has failed was about.

@@ -305,8 +305,9 @@ impl RedisStore {
         endpoint: &EndpointId,
         request: RestoreRequest,
     ) -> Result<RestoreStep> {
+        let lends = self.lends_to(workspace).await?;
         let restore =
-            Restore { below: request.below.map(Digits), limit: request.limit, only_counts: request.only_counts };
+            Restore { below: request.below.map(Digits), limit: request.limit, only_counts: request.only_counts, lends };
         let Some(reply) = self.run_on_lanes(workspace, endpoint, &restore).await? else {
             return Ok(RestoreStep { restored: 0, progress: RestoreProgress::Done { gone: 0 } });
         };

@@ -82,11 +82,18 @@ impl Inspector {
     }
 
     async fn check_all(&mut self, options: &Options, clock: &Clock) -> Result<()> {
+        let mut has_memory_limit = false;
         if let Some(infos) = server_checks::server_info(&mut self.connection).await? {
+            has_memory_limit = infos.iter().all(|info| memory::usage(info, options.policy.memory_max).1 > 0);
             for info in &infos {
                 self.check_info(info);
                 self.findings.push(memory_findings::of_usage(memory::usage(info, options.policy.memory_max)));
             }
+        }
+        if options.policy.backlog_borrow {
+            let stored = StoredFormat::read(&mut self.connection, &self.keys).await.ok().flatten();
+            let format = stored.unwrap_or(StoredFormat::UNUSED).format();
+            self.findings.push(memory_findings::of_borrowing(has_memory_limit, format));
         }
         // Other checks report why the reports cannot be read.
         let nodes = memory::read_nodes(&mut self.connection, &self.keys, (options.partitions, false), None).await;

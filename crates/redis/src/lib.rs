@@ -86,6 +86,7 @@ pub use self::identity::adoption::Adoption;
 pub use self::identity::survey::{Survey, survey};
 pub use self::inspect::inspect;
 use self::keys::Keys;
+use self::maintenance::borrowing::LimitReadings;
 use self::membership::format::Registration;
 pub use self::open::Options;
 use self::replication::Replication;
@@ -124,6 +125,7 @@ pub struct RedisStore {
     /// Replaces the server's time in scripts. Only tests set it.
     script_clock: Option<Clock>,
     clock_watch: Arc<Mutex<ClockWatch>>,
+    limit_readings: Arc<LimitReadings>,
     /// Events of full dropped lists that maintenance has counted, and nobody has taken yet.
     overflowed: Arc<AtomicU64>,
     telemetry: Telemetry,

@@ -3,6 +3,7 @@
 //! Work that is too much for one script is done in bounded steps. Each leaves the data consistent, and maintenance
 //! completes what a process left unfinished.
 
+pub(crate) mod borrowing;
 pub(crate) mod memory;
 mod passes;
 pub(crate) mod scripts;
@@ -13,6 +14,7 @@ use std::sync::atomic::Ordering;
 use async_trait::async_trait;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::borrowing::Borrower;
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
@@ -34,6 +36,9 @@ use crate::scripts::replies::Reply;
 
 /// The maximum number of events that one script deletes.
 pub(super) const EVENTS_PER_STEP: usize = 1_000;
+
+/// The same for limits and evictions. One step covers all events of an append.
+pub(super) const DROPS_PER_STEP: usize = 300;
 
 /// An endpoint with its workspace. A script returns it as `<workspace>/<endpoint>`.
 pub(super) type EndpointPath = (WorkspaceId, EndpointId);
@@ -60,6 +65,24 @@ impl MaintenanceStore for RedisStore {
 
     async fn evict_behind(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
         self.evict_from(candidate, bytes, true).await
+    }
+
+    async fn may_borrow(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
+        Ok(self.lends_to(workspace).await? || self.is_borrower(workspace, endpoint).await?)
+    }
+
+    async fn borrowers(&self, partitions: &[Partition]) -> Result<Vec<Borrower>> {
+        self.timed(StoreOperation::MemoryReports, self.measure_borrowers(partitions)).await
+    }
+
+    async fn evict_borrowed(&self, borrower: &Borrower, bytes: u64, used_min: u64) -> Result<Evicted> {
+        let evict = async {
+            let (used, _) = self.memory_at(self.partition(&borrower.workspace)).await?;
+            let bytes = bytes.min(borrower.bytes_for(used.saturating_sub(used_min)));
+            let evict = Evict { limit: DROPS_PER_STEP, bytes, includes_behind: false, only_borrowed: true };
+            self.run_eviction(&borrower.workspace, &borrower.endpoint, &evict).await
+        };
+        self.timed(StoreOperation::Evict, evict).await
     }
 
     async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
@@ -107,28 +130,52 @@ impl RedisStore {
             if bytes == 0 || !self.may_evict(self.partition(workspace), includes_behind).await? {
                 return Ok(Evicted::default());
             }
-            let evict = Evict { limit: EVENTS_PER_STEP, bytes, includes_behind };
-            let Some(reply) = self.run_on_lanes(workspace, endpoint, &evict).await? else {
-                return Ok(Evicted::default());
-            };
-            Ok(Evicted {
-                freed_bytes: reply.freed_bytes,
-                dropped: reply.for_bytes,
-                ready: reply.ready,
-                deleted: reply.deleted,
-            })
+            let evict = Evict { limit: DROPS_PER_STEP, bytes, includes_behind, only_borrowed: false };
+            self.run_eviction(workspace, endpoint, &evict).await
         };
         self.timed(StoreOperation::Evict, evict).await
     }
 
-    /// Whether the node of a partition is full enough for an eviction. On a single server without a limit, the caller decides.
-    async fn may_evict(&self, partition: Partition, includes_behind: bool) -> Result<bool> {
+    async fn run_eviction(&self, workspace: &WorkspaceId, endpoint: &EndpointId, evict: &Evict) -> Result<Evicted> {
+        let Some(reply) = self.run_on_lanes(workspace, endpoint, evict).await? else { return Ok(Evicted::default()) };
+        Ok(Evicted {
+            freed_bytes: reply.freed_bytes,
+            dropped: reply.for_bytes,
+            ready: reply.ready,
+            deleted: reply.deleted,
+        })
+    }
+
+    /// The bytes that the node of a partition uses, and its limit. Both are 0 if it does not show its memory.
+    async fn memory_at(&self, partition: Partition) -> Result<(u64, u64)> {
         let key = self.keys.partition(partition);
         let ask = async |connection: &mut Connection| server_checks::memory_info_at(connection, &key).await;
         let info = self.connections.with_connection(ask).await?;
-        let usage = info.map_or((0, 0), |info| memory::usage(&info, self.policy.memory_max));
+        Ok(info.map_or((0, 0), |info| memory::usage(&info, self.policy.memory_max)))
+    }
+
+    /// Whether the node of a partition is full enough for an eviction. On a single server without a limit, the caller decides.
+    async fn may_evict(&self, partition: Partition, includes_behind: bool) -> Result<bool> {
+        let usage = self.memory_at(partition).await?;
         let excess = if includes_behind { critical_bytes(usage) } else { bytes_to_free(usage) };
         Ok(excess > 0 || usage.1 == 0 && self.connections.is_one_server())
+    }
+
+    /// The endpoints that partitions have in their set of this name.
+    pub(super) async fn endpoints_in_sets(&self, partitions: &[Partition], set: &str) -> Result<Vec<EndpointPath>> {
+        let mut endpoints = Vec::new();
+        for partitions in self.call_groups(partitions, |partition| *partition) {
+            let mut commands = Pipeline::with_capacity(partitions.len());
+            for partition in partitions {
+                commands.cmd("SMEMBERS").arg(self.keys.of_partition(*partition, set));
+            }
+            for paths in self.connections.send_all(&commands).await? {
+                for path in array(paths)? {
+                    endpoints.push(split_path(&string(path)?)?);
+                }
+            }
+        }
+        Ok(endpoints)
     }
 
     /// Applies a change of a workspace to one of its endpoints. On request, its held lanes become ready.

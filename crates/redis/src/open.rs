@@ -155,6 +155,7 @@ impl RedisStore {
             clock: Clock::system(),
             script_clock,
             clock_watch: Arc::default(),
+            limit_readings: Arc::default(),
             overflowed: Arc::default(),
             telemetry,
         })

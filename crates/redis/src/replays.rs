@@ -8,14 +8,12 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent, StoredCopy};
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
-use redis::Pipeline;
 
 use self::scripts::{PutReplay, ReadResendable, ReadWaitingCopies, ReplayUpdate};
 use crate::RedisStore;
 use crate::event::StoredEvent;
-use crate::maintenance::split_path;
 use crate::queries::query_replies::split_dropped;
-use crate::reply::{array, corrupt, optional_string, string};
+use crate::reply::{corrupt, optional_string};
 use crate::unknown_fields::to_json_over;
 
 #[async_trait]
@@ -32,22 +30,7 @@ impl ReplayStore for RedisStore {
     }
 
     async fn replaying(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>> {
-        let read = async {
-            let mut endpoints = Vec::new();
-            for partitions in self.call_groups(partitions, |partition| *partition) {
-                let mut commands = Pipeline::with_capacity(partitions.len());
-                for partition in partitions {
-                    commands.cmd("SMEMBERS").arg(self.keys.of_partition(*partition, "replaying"));
-                }
-                for paths in self.connections.send_all(&commands).await? {
-                    for path in array(paths)? {
-                        endpoints.push(split_path(&string(path)?)?);
-                    }
-                }
-            }
-            Ok(endpoints)
-        };
-        self.timed(StoreOperation::Replaying, read).await
+        self.timed(StoreOperation::Replaying, self.endpoints_in_sets(partitions, "replaying")).await
     }
 
     async fn resendable(

@@ -391,6 +391,7 @@ impl Sink for LogSink {
             | TelemetryEvent::ArchiveState { .. }
             | TelemetryEvent::Archived { .. }
             | TelemetryEvent::Memory { .. }
+            | TelemetryEvent::MemoryBorrowed { .. }
             | TelemetryEvent::MemoryByKind { .. } => {}
             TelemetryEvent::StoreOperation { operation, duration } => {
                 let duration_us = micros(*duration);

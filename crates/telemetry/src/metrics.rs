@@ -401,6 +401,7 @@ impl Sink for Metrics {
             }
             TelemetryEvent::PacedEndpoints { count } => self.endpoints_paced.set(clamp(*count)),
             TelemetryEvent::Memory { .. }
+            | TelemetryEvent::MemoryBorrowed { .. }
             | TelemetryEvent::MemoryByKind { .. }
             | TelemetryEvent::HistoryCut { .. }
             | TelemetryEvent::DroppedOverflowed { .. }

@@ -75,6 +75,7 @@ pub fn log(options: &ServeOptions, settings: &Settings, limit: DescriptorLimit) 
         file_descriptors = limit.descriptors,
         backlog_max_events = limits.backlog_events,
         backlog_max_bytes = limits.backlog_bytes,
+        backlog_borrow = settings.policy.backlog_borrow,
         max_event_bytes = settings.event_bytes_max,
         "limits"
     );

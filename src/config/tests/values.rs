@@ -135,6 +135,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("backlog-max-events", &["1"], &["0"]),
     ("backlog-max-bytes", &["64MiB", "1", "2GiB", "1024GiB"], &["0", "-1", "1025GiB", "99999999999GiB"]),
     ("redis-max-memory", &["1MiB", "4GiB"], &["0", "4096", "-1", "80%"]),
+    ("backlog-borrow", &["true", "false"], &["sometimes"]),
     ("evict-behind", &["true", "false"], &["sometimes"]),
     ("backlog-max-age", &["72h"], &["0s", "400d"]),
     ("dropped-max-events", &["0"], &["-1"]),

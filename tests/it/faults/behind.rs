@@ -26,29 +26,29 @@ const LIMIT: Duration = Duration::from_secs(120);
 const LOOKS: f64 = 10.0;
 
 /// The servers, and a publisher.
-struct Servers {
-    redis: Redis,
-    rabbit: Rabbit,
-    publisher: Publisher,
+pub struct Servers {
+    pub redis: Redis,
+    pub rabbit: Rabbit,
+    pub publisher: Publisher,
 }
 
 impl Servers {
-    async fn start(maxmemory: usize) -> Self {
+    pub async fn start(maxmemory: usize) -> Self {
         let (redis, rabbit) = (redis_with(maxmemory).await, Rabbit::shared().await);
         Self { publisher: Publisher::connect(rabbit.url()).await, redis, rabbit }
     }
 
-    fn installation(&self) -> Installation {
+    pub fn installation(&self) -> Installation {
         // Each eviction waits for a pass over all partitions.
         let installation = installation(&self.redis.url(), &self.rabbit).with("RECADERO_PARTITIONS", "4");
         installation.with("RECADERO_AMQP_PREFETCH", "32")
     }
 
-    async fn publish(&self, tenant: usize, numbers: Range<usize>) {
+    pub async fn publish(&self, tenant: usize, numbers: Range<usize>) {
         publish(&self.publisher, tenant..tenant + 1, numbers, EVENT_BYTES).await;
     }
 
-    async fn percent_used(&self) -> u64 {
+    pub async fn percent_used(&self) -> u64 {
         let info = self.redis.info("memory").await;
         let value = |name| info.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok()).unwrap();
         100 * value("used_memory:") / value("maxmemory:")
@@ -56,7 +56,7 @@ impl Servers {
 }
 
 /// Creates a workspace with an endpoint that has these settings. Returns the endpoint's path in the API.
-async fn create(process: &Process, tenant: usize, receiver: &Receiver, mut settings: Value) -> String {
+pub async fn create(process: &Process, tenant: usize, receiver: &Receiver, mut settings: Value) -> String {
     set_plan(process, &format!("w{tenant}")).await;
     settings["url"] = format!("{}/w{tenant}", receiver.url()).into();
     settings["events"] = json!(["*"]);
@@ -75,17 +75,17 @@ async fn remove_rate(process: &Process, path: &str) {
     assert_eq!(status, 200, "{body}");
 }
 
-async fn until_routed(process: &Process, events: usize) {
+pub async fn until_routed(process: &Process, events: usize) {
     let is_routed = async || metric(process, "events_routed_total", "").await == events as f64;
     until("the intake has stored all events", LIMIT, is_routed).await;
 }
 
-async fn evicted(process: &Process) -> f64 {
+pub async fn evicted(process: &Process) -> f64 {
     metric(process, "events_dropped_total", "reason=\"backlog_bytes\"").await
 }
 
 /// The ids of the events that a tenant has received, once the last one is among them.
-async fn received(receiver: &Receiver, tenant: usize, last: usize) -> Vec<usize> {
+pub async fn received(receiver: &Receiver, tenant: usize, last: usize) -> Vec<usize> {
     let ids = || -> Vec<usize> {
         let requests = receiver.requests_at(&format!("/w{tenant}"));
         requests.iter().map(|request| request.header("webhook-id").unwrap().parse().unwrap()).collect()

@@ -57,10 +57,12 @@ enum Step {
     DeleteWorkspace,
     MoveArchive,
     ChangeRetention,
+    /// The backlog limits are low for a while, and a backlog borrows memory across a restart.
+    Borrow,
 }
 
 const OF_CUSTOMERS: [Step; 4] = [Fail, ChangeSetting, Replay, Erase];
-const OF_THE_OPERATOR: [Step; 17] = [
+const OF_THE_OPERATOR: [Step; 18] = [
     TogglePreset,
     ToggleArchive,
     RollBack,
@@ -78,6 +80,7 @@ const OF_THE_OPERATOR: [Step; 17] = [
     DeleteWorkspace,
     MoveArchive,
     ChangeRetention,
+    Borrow,
 ];
 
 struct Life {
@@ -142,6 +145,7 @@ impl Life {
             DeleteWorkspace => self.delete_workspace().await,
             MoveArchive => self.move_archive().await,
             ChangeRetention => self.change_retention().await,
+            Borrow => self.borrow_memory().await,
         }
     }
 }

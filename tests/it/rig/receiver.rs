@@ -257,6 +257,11 @@ impl Receiver {
         self.state.requests.lock().unwrap().clone()
     }
 
+    /// Returns the requests and forgets them, for tests with more than fit into memory.
+    pub fn take_requests(&self) -> Vec<Arc<Request>> {
+        std::mem::take(&mut *self.state.requests.lock().unwrap())
+    }
+
     /// The requests to one path, in order of arrival.
     pub fn requests_at(&self, path: &str) -> Vec<Arc<Request>> {
         self.requests().into_iter().filter(|request| request.path == path).collect()

@@ -5,6 +5,7 @@ mod append;
 mod audit;
 mod batches;
 mod behind;
+mod borrowing;
 mod clock_steps;
 mod condition_counts;
 mod drop_warnings;

@@ -48,16 +48,24 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// A policy whose limits the operations reach.
 fn policy(profile: Profile, seed: u64) -> Policy {
     let scope = if seed.is_multiple_of(2) { QuotaScope::Endpoint } else { QuotaScope::Workspace };
+    // A borrower reaches fifty times one of its limits, or moves around both plain ones.
+    let (backlog_events, backlog_bytes) = match (profile, seed % 3) {
+        (Profile::Borrowing, 0) => (1, 30),
+        (Profile::Borrowing, _) => (4, 900),
+        _ => (12, 1_800),
+    };
     Policy {
         timeout_max: profile.has_timeouts().then_some(MINUTE),
         archive: profile.has_archive().then(ArchivePolicy::default),
+        backlog_borrow: profile == Profile::Borrowing,
+        memory_max: (profile == Profile::Borrowing).then_some(1 << 30),
         retry_delays: vec![MINUTE / 2, MINUTE],
         quota: Quota { limit: 4, window: 10 * MINUTE, scope },
         recovery: vec![MINUTE, 5 * MINUTE],
         limits: Limits {
             endpoints: 4,
-            backlog_events: 12,
-            backlog_bytes: 1_800,
+            backlog_events,
+            backlog_bytes,
             backlog_age: 30 * MINUTE,
             dropped_events: 6,
             dropped_retention: 20 * MINUTE,
@@ -132,6 +140,7 @@ fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
         .chain(CLOCK_RESULTS)
         .chain(TIMEOUT_RESULTS)
         .chain(POSTPONEMENT_RESULTS)
+        .chain(BORROWING_RESULTS)
         .chain(JOURNAL_RESULTS)
         .filter(|word| !seen.contains(**word))
         .collect();
@@ -226,6 +235,9 @@ const TIMEOUT_RESULTS: &[&str] = &["renewed Ok(true)", "renewed Ok(false)"];
 /// The same for a run with postponed lanes.
 const POSTPONEMENT_RESULTS: &[&str] = &["postponed Ok([true])", "postponed Ok([false])"];
 
+/// The same for a run in which backlogs borrow.
+const BORROWING_RESULTS: &[&str] = &["took back Ok(Evicted { freed_bytes: 2", "BacklogBytes"];
+
 /// The same for a run with an archive.
 const JOURNAL_RESULTS: &[&str] = &[
     "is_first_part: false",
@@ -297,6 +309,14 @@ async fn the_stores_agree_on_timeouts_of_endpoints() {
 #[tokio::test]
 async fn the_stores_agree_on_postponed_lanes() {
     assert_stores_agree(OPS / 2, Profile::Postponements, 900, POSTPONEMENT_RESULTS).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_borrowed_memory() {
+    for seed in Profile::Borrowing.seeds().take(2) {
+        assert_stores_agree(OPS / 4, Profile::Borrowing, seed, BORROWING_RESULTS).await;
+    }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -1,5 +1,7 @@
 //! The part of the model for the memory of the store.
 
+use std::collections::BTreeMap;
+
 use super::Invariant;
 use super::model::Model;
 use super::state::DeliveryState;
@@ -12,6 +14,9 @@ const CRITICAL_PERCENT: u64 = 90;
 
 /// A receiver that answers within 5 s needs at most a minute for this many events.
 const EVENTS_PER_MINUTE_MIN: usize = 12;
+
+/// The time between a decision and its eviction, unless a process is paused.
+const DECISION_MS_MAX: u64 = 1_000;
 
 /// A process may have been paused for this long between its decision and the eviction.
 const PAUSE_MS_MAX: u64 = 62_000;
@@ -26,6 +31,10 @@ pub struct MemoryModel {
     pressure_ended_ms: Option<u64>,
     /// The waiting events of the last eviction whose drops are still to follow in the trace.
     evicted_events: u64,
+    /// When the memory without the history of deliveries last stopped being above [`PRESSURE_PERCENT`].
+    shortage_ended_ms: Option<u64>,
+    /// The endpoints beyond the plain limits, and since when.
+    borrowers: BTreeMap<String, u64>,
 }
 
 impl MemoryModel {
@@ -46,21 +55,57 @@ impl Model {
         let was_under_pressure = self.exceeds(self.memory.firm, PRESSURE_PERCENT);
         let pressure_ended_ms = if was_under_pressure { Some(self.now_ms) } else { self.memory.pressure_ended_ms };
         let firm = used - spare_deliveries - spare_failures;
-        self.memory = MemoryModel { used, spare_deliveries, firm, pressure_ended_ms, evicted_events: 0 };
+        if self.is_short_without_deliveries() {
+            self.memory.shortage_ended_ms = Some(self.now_ms);
+        }
+        let before = std::mem::take(&mut self.memory);
+        self.memory = MemoryModel { used, spare_deliveries, firm, pressure_ended_ms, evicted_events: 0, ..before };
+    }
+
+    fn is_short_without_deliveries(&self) -> bool {
+        self.exceeds(self.memory.used - self.memory.spare_deliveries, PRESSURE_PERCENT)
+    }
+
+    pub fn apply_borrowers(&mut self, endpoints: &[String]) {
+        self.memory.borrowers.retain(|id, _| endpoints.contains(id));
+        for id in endpoints {
+            self.memory.borrowers.entry(id.clone()).or_insert(self.now_ms);
+        }
+    }
+
+    pub fn apply_eviction_of_borrowed(&mut self, id: &str, waiting: u64, is_below_limit: bool) {
+        let was_needed =
+            self.memory.shortage_ended_ms.is_some_and(|ended_ms| self.now_ms <= ended_ms + DECISION_MS_MAX);
+        if !was_needed && !self.is_short_without_deliveries() {
+            self.violation(Invariant::Memory, format!("borrowed events of {id} are evicted, but the store has room"));
+        }
+        if is_below_limit {
+            self.violation(Invariant::Memory, format!("{id} loses more than it has borrowed"));
+        }
+        self.note_eviction(id, waiting);
+    }
+
+    fn note_eviction(&mut self, id: &str, waiting: u64) {
+        self.memory.evicted_events = waiting;
+        let endpoint = self.endpoint(id);
+        endpoint.was_evicted = true;
+        endpoint.lost_waiting_events |= waiting > 0;
     }
 
     pub fn apply_eviction(&mut self, id: &str, waiting: u64, is_behind: bool) {
         let MemoryModel { used, firm, pressure_ended_ms, .. } = self.memory;
-        let delay_ms = if self.on_schedule { 1_000 } else { PAUSE_MS_MAX };
+        let delay_ms = if self.on_schedule { DECISION_MS_MAX } else { PAUSE_MS_MAX };
         let was_needed = pressure_ended_ms.is_some_and(|ended_ms| self.now_ms <= ended_ms + delay_ms);
         if !was_needed && !self.exceeds(firm, PRESSURE_PERCENT) {
             let text = format!("events of {id} are evicted, but {} of {used} bytes are history", used - firm);
             self.violation(Invariant::Memory, text);
         }
-        self.memory.evicted_events = waiting;
-        let endpoint = self.endpoint(id);
-        endpoint.was_evicted = true;
-        endpoint.lost_waiting_events |= waiting > 0;
+        self.note_eviction(id, waiting);
+        let borrowers = &self.memory.borrowers;
+        if !borrowers.contains_key(id) && borrowers.values().any(|since_ms| since_ms + DECISION_MS_MAX < self.now_ms) {
+            let text = format!("{id} loses events within its limits, while {:?} have borrowed", borrowers.keys());
+            self.violation(Invariant::Memory, text);
+        }
         if let Some(objection) = self.objection_to_eviction(id, is_behind) {
             self.violation(Invariant::Memory, format!("events of {id} are evicted, but {objection}"));
         }

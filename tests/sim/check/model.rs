@@ -286,6 +286,10 @@ impl Model {
             TraceEvent::MemoryMeasured { used, spare_deliveries, spare_failures } => {
                 self.apply_memory(*used, *spare_deliveries, *spare_failures);
             }
+            TraceEvent::BorrowersChanged { endpoints } => self.apply_borrowers(endpoints),
+            TraceEvent::BorrowedEvicted { endpoint, waiting, left, limit } => {
+                self.apply_eviction_of_borrowed(endpoint, *waiting, left < limit);
+            }
             TraceEvent::EventsEvicted { endpoint, waiting, is_behind } => {
                 self.apply_eviction(endpoint, *waiting, *is_behind)
             }

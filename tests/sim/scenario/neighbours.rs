@@ -32,12 +32,12 @@ struct Customer {
     endpoint: usize,
 }
 
-pub fn generate(seed: u64) -> Scenario {
+pub fn generate(profile: Profile, seed: u64) -> Scenario {
     let mut random = Generator(StdRng::seed_from_u64(seed));
     let workspaces = random.range(2, 4);
     let small = random.below(workspaces);
     let mut scenario = Scenario {
-        profile: Profile::Neighbours,
+        profile,
         seed,
         partitions: random.pick(&[1, 2, 4]),
         is_cluster: random.chance(2),
@@ -60,16 +60,11 @@ pub fn generate(seed: u64) -> Scenario {
         small_workspace: Some(small),
     };
     random.add_small_workspace(&mut scenario, small);
-    let mut flooding = None;
-    for workspace in (0..workspaces).filter(|workspace| *workspace != small) {
-        if flooding.is_none() && random.chance(3) {
-            flooding = Some(workspace);
-            random.add_flood(&mut scenario, workspace);
-        } else {
-            random.add_difficult_receiver(&mut scenario, workspace);
-        }
+    if profile == Profile::Borrowing {
+        random.add_borrowers(&mut scenario, workspaces, small);
+    } else {
+        random.add_neighbours(&mut scenario, workspaces, small);
     }
-    random.add_damage(&mut scenario, small, flooding);
     match random.below(6) {
         0 | 1 => random.add_clock_step(&mut scenario),
         2 | 3 => random.add_process_faults(&mut scenario),
@@ -81,6 +76,32 @@ pub fn generate(seed: u64) -> Scenario {
 }
 
 impl Generator {
+    fn add_neighbours(&mut self, scenario: &mut Scenario, workspaces: usize, small: usize) {
+        let mut flooding = None;
+        for workspace in (0..workspaces).filter(|workspace| *workspace != small) {
+            if flooding.is_none() && self.chance(3) {
+                flooding = Some(workspace);
+                self.add_flood(scenario, workspace, 2_000);
+            } else {
+                self.add_difficult_receiver(scenario, workspace);
+            }
+        }
+        self.add_damage(scenario, small, flooding);
+    }
+
+    /// All neighbours exceed the limit on events. One more workspace keeps to it, but has the largest backlog, and is disabled.
+    /// In some histories, the backlogs cause memory pressure even within the limit.
+    fn add_borrowers(&mut self, scenario: &mut Scenario, workspaces: usize, small: usize) {
+        scenario.backlog_events = 20;
+        for workspace in (0..workspaces).filter(|workspace| *workspace != small) {
+            self.add_flood(scenario, workspace, 500);
+        }
+        let Customer { workspace, endpoint } = self.add_customer(scenario, workspaces, 1, false);
+        scenario.actions.push((0, Action::Disable { endpoint }));
+        let at_ms = self.range(1, STORIES_START_MS) as u64;
+        scenario.actions.push((at_ms, Action::PublishMany { workspace, events: 18, contacts: 8, bytes: 4_000 }));
+    }
+
     fn add_customer(&mut self, scenario: &mut Scenario, workspace: usize, lanes: u16, batches: bool) -> Customer {
         let endpoint = scenario.endpoints.len();
         scenario.endpoints.push((workspace, lanes));
@@ -141,7 +162,7 @@ impl Generator {
     }
 
     /// More events than the store has room for, to an endpoint that does not keep up.
-    fn add_flood(&mut self, scenario: &mut Scenario, workspace: usize) {
+    fn add_flood(&mut self, scenario: &mut Scenario, workspace: usize, bytes: usize) {
         scenario.memory_max = Some(self.range(120_000, 160_000) as u64);
         let lanes = self.lanes();
         let Customer { endpoint, .. } = self.add_customer(scenario, workspace, lanes, false);
@@ -155,7 +176,7 @@ impl Generator {
         let mut at_ms = self.below(TROUBLE_STARTS_MS) as u64;
         for _ in 0..self.range(3, 5) {
             let events = self.range(20, 40);
-            scenario.actions.push((at_ms, Action::PublishMany { workspace, events, contacts: 8, bytes: 2_000 }));
+            scenario.actions.push((at_ms, Action::PublishMany { workspace, events, contacts: 8, bytes }));
             at_ms += self.below(40_000) as u64;
         }
     }

@@ -18,14 +18,16 @@ pub enum Profile {
     /// The [`network`](crate::network) of the processes fails, or receivers' hosts die.
     Egress,
     /// A small workspace has difficult neighbours. These have receivers with size limits, outages or one refused event, more
-    /// events than the store has room for, or damaged data. The store's clock can step. Only this profile is checked for
+    /// events than the store has room for, or damaged data. The store's clock can step. Only this and the next are checked for
     /// [`Isolation`](crate::check::Invariant::Isolation) and [`Blame`](crate::check::Invariant::Blame).
     Neighbours,
+    /// Backlogs borrow more memory than the store has, beside a small workspace and a large backlog within the limits.
+    Borrowing,
 }
 
 impl Profile {
-    pub const ALL: [Self; 6] =
-        [Self::Plain, Self::Batches, Self::Timeouts, Self::Archive, Self::Egress, Self::Neighbours];
+    pub const ALL: [Self; 7] =
+        [Self::Plain, Self::Batches, Self::Timeouts, Self::Archive, Self::Egress, Self::Neighbours, Self::Borrowing];
 
     /// Seeds that have this profile if they are recorded without one.
     pub fn seeds(self) -> Range<u64> {
@@ -35,6 +37,7 @@ impl Profile {
             Self::Timeouts => 500_000_000..500_016_000,
             Self::Archive => 600_000_000..600_016_000,
             Self::Egress => 700_000_000..700_016_000,
+            Self::Borrowing => 800_000_000..800_016_000,
             Self::Neighbours => 1_000_000_000..2_000_000_000,
         }
     }

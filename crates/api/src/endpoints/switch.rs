@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::memory_pressure::borrowing::BORROW_FACTOR;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::rate_limiter::Rate;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
@@ -132,8 +133,9 @@ impl Service {
 
     /// Returns how many dropped events [`Backlog::All`] would restore.
     pub async fn restorable_events(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<u64, Problem> {
-        let room =
-            self.policy.limits.backlog_events.saturating_sub(self.endpoint(workspace, endpoint).await?.backlog_events);
+        let factor = if self.store.may_borrow(workspace, endpoint).await? { BORROW_FACTOR } else { 1 };
+        let events_max = self.policy.limits.backlog_events.saturating_mul(factor);
+        let room = events_max.saturating_sub(self.endpoint(workspace, endpoint).await?.backlog_events);
         Ok(count_restorable(&*self.store, workspace, endpoint).await?.events.min(room))
     }
 

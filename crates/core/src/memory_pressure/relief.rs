@@ -9,7 +9,7 @@ use crate::ids::{Partition, WorkspaceId};
 
 /// Reports are estimates, and history grows after them. It is assumed to be this many times as large before anything more
 /// valuable goes.
-const HISTORY_MARGIN: u64 = 2;
+pub(super) const HISTORY_MARGIN: u64 = 2;
 
 /// No workspace loses an event while another has more than this many times as much that could be evicted.
 const HOLDING_RATIO_MAX: u64 = 2;

@@ -427,6 +427,9 @@ pub enum TelemetryEvent<'a> {
         /// How long it takes until a node is full of what cannot be cut, at the present rate.
         full_in: Duration,
     },
+    /// The memory that backlogs take beyond their plain limits, in the whole store.
+    #[doc(hidden)]
+    MemoryBorrowed { bytes: u64 },
     /// History was deleted to free memory.
     HistoryCut { rows: u64, payloads: u64 },
     /// Events were deleted from dropped lists that were full.

@@ -52,6 +52,9 @@ pub struct Policy {
     pub memory_max: Option<u64>,
     /// Whether endpoints that are [behind](crate::memory_pressure::behind) can lose events to memory pressure.
     pub evict_behind: bool,
+    /// Whether backlogs may exceed their limits on events and bytes while the store has room.
+    #[doc(hidden)]
+    pub backlog_borrow: bool,
     /// What becomes of an event whose id is known with other content.
     pub id_conflicts: IdConflicts,
     /// The header `User-Agent` of requests, instead of Recadero's.
@@ -284,6 +287,7 @@ impl Default for Policy {
             limits: Limits::default(),
             memory_max: None,
             evict_behind: true,
+            backlog_borrow: false,
             egress_controls: true,
             id_conflicts: IdConflicts::Discard,
             user_agent: None,

@@ -60,6 +60,10 @@ pub const FORMAT_WORKSPACE_CUTS: u64 = 6;
 #[doc(hidden)]
 pub const FORMAT_EVENT_LOG: u64 = 6;
 
+/// The first format in which backlogs borrow memory. A release of format 6 would trim them to the plain limits.
+#[doc(hidden)]
+pub const FORMAT_BORROWING: u64 = 7;
+
 /// The first format whose journals record that an event was resent or restored. A release of format 6 would take such a
 /// record for damage.
 #[doc(hidden)]

@@ -10,6 +10,7 @@ use super::dropped_events::DroppedEvents;
 use crate::attempts::endpoint_status::EndpointStatus;
 use crate::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use crate::memory_pressure::EvictionCandidate;
+use crate::memory_pressure::borrowing::Borrower;
 use crate::memory_pressure::history::HistoryKind;
 use crate::memory_pressure::report::{EndpointMemory, Footprint, MemoryReport, NodeMemory};
 
@@ -66,6 +67,28 @@ pub trait MaintenanceStore: Send + Sync {
     /// The same for an endpoint that is inactive or [behind](crate::memory_pressure::behind). Its node must have
     /// [`critical_bytes`](crate::memory_pressure::critical_bytes).
     async fn evict_behind(&self, _candidate: &EvictionCandidate, _bytes: u64) -> Result<Evicted> {
+        Ok(Evicted::default())
+    }
+
+    /// Whether an endpoint has the larger limits of a [`Borrower`]: it is one, or this process would let it become one.
+    #[doc(hidden)]
+    async fn may_borrow(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<bool> {
+        Ok(false)
+    }
+
+    /// Measures the borrowers of partitions, and returns them in order. An endpoint that is found within its plain limits
+    /// stops being one. What is damaged is passed over.
+    #[doc(hidden)]
+    async fn borrowers(&self, _partitions: &[Partition]) -> Result<Vec<Borrower>> {
+        Ok(Vec::new())
+    }
+
+    /// Like [`evict`](Self::evict), for an endpoint in any state, but only down to its plain limits. The dropped list loses
+    /// events only while the limit on bytes is exceeded.
+    ///
+    /// It frees no more than the endpoint's node uses above `used_min`, so a late or repeated call does no harm.
+    #[doc(hidden)]
+    async fn evict_borrowed(&self, _borrower: &Borrower, _bytes: u64, _used_min: u64) -> Result<Evicted> {
         Ok(Evicted::default())
     }
 

@@ -1,7 +1,8 @@
 //! Cuts history.
 //!
 //! Every delivery adds history, so that of deliveries is cut in a loop of its own. Behind the many calls of a step of
-//! maintenance, the store could fill up first.
+//! maintenance, the store could fill up first. A backlog that borrows memory can grow as fast, so the same loop takes back
+//! what is urgent.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -16,6 +17,7 @@ use recadero_core::store::{Result, StoreError};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
+use super::lender::Lender;
 use super::look_pause::{self, LookPause};
 use super::{Failed, Histories, Urgency, report_failure};
 use crate::components::Components;
@@ -31,14 +33,15 @@ pub struct Cutter {
     components: Components,
     members: Arc<Members>,
     histories: Arc<Histories>,
+    lender: Arc<Lender>,
     has_limit: Notify,
     /// The result of the last look.
     urgency: Mutex<Urgency>,
 }
 
 impl Cutter {
-    pub fn new(components: Components, members: Arc<Members>, histories: Arc<Histories>) -> Self {
-        Self { components, members, histories, has_limit: Notify::new(), urgency: Mutex::default() }
+    pub fn new(components: Components, members: Arc<Members>, histories: Arc<Histories>, lender: Arc<Lender>) -> Self {
+        Self { components, members, histories, lender, has_limit: Notify::new(), urgency: Mutex::default() }
     }
 
     /// Says that the store has a limit. Returns how urgently more history has to be found.
@@ -77,6 +80,9 @@ impl Cutter {
         if history_to_free((used, max)) > 0 {
             for node in store.memory_reports().await? {
                 urgency = urgency.max(self.cut(&node, HistoryKind::Deliveries, Relief::of(&node).deliveries).await);
+                if self.lender.take_back_urgent(&node).await {
+                    pause.shorten();
+                }
             }
         }
         Ok(urgency)

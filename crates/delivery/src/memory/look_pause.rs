@@ -29,6 +29,11 @@ impl LookPause {
         self.pause
     }
 
+    /// The store was nearly full.
+    pub fn shorten(&mut self) {
+        self.pause = PAUSE_MIN;
+    }
+
     /// Takes in a look. The pause lengthens gradually, because a look after a cut shows no growth.
     pub fn update(&mut self, now: Duration, (used, max): (u64, u64)) {
         let (last_at, last_used) = self.last.replace((now, used)).unwrap_or((now, used));

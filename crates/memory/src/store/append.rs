@@ -198,7 +198,8 @@ fn pre_lease(endpoint: &mut EndpointState, lane: &LaneId, token: Token, operatio
 }
 
 fn enforce_limits(endpoint: &mut EndpointState, operation: &mut Operation<'_>) {
-    let limits = &operation.policy.limits;
+    endpoint.borrow_if_needed(operation.policy);
+    let limits = endpoint.limits(operation.policy);
     let mut can_drop = true;
     while can_drop && endpoint.backlog_events > limits.backlog_events {
         can_drop = endpoint.drop_oldest(DropReason::BacklogEvents, operation);

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use async_trait::async_trait;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::millis;
-use recadero_core::ids::Partition;
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::borrowing::Borrower;
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
 use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
@@ -84,7 +85,9 @@ impl MaintenanceStore for MemoryStore {
         }
         let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
         let inactive = endpoint.filter(|(endpoint, _)| endpoint.is_inactive());
-        Ok(inactive.map(|(endpoint, operation)| evict(endpoint, bytes, operation)).unwrap_or_default())
+        Ok(inactive
+            .map(|(endpoint, operation)| evict(endpoint, bytes, operation, EndpointState::delete_oldest))
+            .unwrap_or_default())
     }
 
     async fn evict_behind(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
@@ -96,7 +99,32 @@ impl MaintenanceStore for MemoryStore {
         let endpoint = endpoint.filter(|(it, operation)| {
             it.is_inactive() || it.is_behind_or_postponed(operation.policy, operation.now_ms)
         });
-        Ok(endpoint.map(|(endpoint, operation)| evict(endpoint, bytes, operation)).unwrap_or_default())
+        Ok(endpoint
+            .map(|(endpoint, operation)| evict(endpoint, bytes, operation, EndpointState::delete_oldest))
+            .unwrap_or_default())
+    }
+
+    async fn may_borrow(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
+        let state = self.lock();
+        Ok(state.endpoint(workspace, endpoint).is_some_and(|endpoint| endpoint.may_borrow(&state.policy)))
+    }
+
+    async fn borrowers(&self, partitions: &[Partition]) -> Result<Vec<Borrower>> {
+        let mut state = self.lock();
+        let count = state.partitions;
+        let (workspaces, operation) = state.change();
+        let endpoints = workspaces.values_mut().flat_map(|workspace| workspace.endpoints.values_mut());
+        let endpoints = endpoints.filter(|it| it.borrows && partitions.contains(&Partition::of(&it.workspace, count)));
+        Ok(endpoints.filter_map(|it| it.measure_borrowed(operation.policy, operation.now_ms)).collect())
+    }
+
+    async fn evict_borrowed(&self, borrower: &Borrower, bytes: u64, used_min: u64) -> Result<Evicted> {
+        let mut state = self.lock();
+        let bytes = bytes.min(borrower.bytes_for(state.memory_usage().0.saturating_sub(used_min)));
+        let Some((endpoint, operation)) = state.change_endpoint(&borrower.workspace, &borrower.endpoint) else {
+            return Ok(Evicted::default());
+        };
+        Ok(evict(endpoint, bytes, operation, EndpointState::delete_borrowed))
     }
 
     async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
@@ -218,14 +246,19 @@ fn delete_ended_lanes(endpoint: &mut EndpointState, now_ms: u64, policy: &Policy
 }
 
 /// Deletes the oldest events until their bodies have this many bytes, and warns the owner.
-fn evict(endpoint: &mut EndpointState, bytes: u64, mut operation: Operation<'_>) -> Evicted {
+fn evict(
+    endpoint: &mut EndpointState,
+    bytes: u64,
+    mut operation: Operation<'_>,
+    delete_one: fn(&mut EndpointState, &mut Operation<'_>) -> bool,
+) -> Evicted {
     let stored_bytes = endpoint.stored_bytes();
     let dropped_events = endpoint.dropped_list.count();
     let gone_events = endpoint.dropped_list.gone.events;
     operation.is_eviction = true;
     let mut can_delete = true;
     while can_delete && stored_bytes - endpoint.stored_bytes() < bytes {
-        can_delete = endpoint.delete_oldest(&mut operation);
+        can_delete = delete_one(endpoint, &mut operation);
     }
     endpoint.end_empty_generations(&mut operation);
     let now_ms = operation.now_ms;

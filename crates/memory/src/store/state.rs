@@ -3,6 +3,7 @@
 mod attempts_log;
 mod audit_log;
 mod backlog_watch;
+mod borrowing;
 mod clock_steps;
 mod dropped_list;
 mod endpoint;

@@ -2,7 +2,7 @@
 -- behind is purged later, in bounded steps.
 --
 --@flags allow-oom
---@keys partition key disabled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits
+--@keys partition key disabled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits borrowers
 --@keys workspace key configs failures
 --@keys endpoint key failures
 --@include endpoint_state backlog token_generation partial_events routing external_ids erasures
@@ -29,6 +29,7 @@ local function delete_endpoint(endpoint)
   call('HSET', partition.purging, path, make_deleted_endpoint(endpoint.shares_bodies, generations))
   call('SREM', partition.releasing, path)
   call('SREM', partition.replaying, path)
+  call('SREM', partition.borrowers, path)
   call('ZREM', partition.disabled, path)
   forget_visits(partition, path)
   call('HDEL', workspace.configs, endpoint_id(endpoint))

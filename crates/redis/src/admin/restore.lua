@@ -2,11 +2,11 @@
 -- rules.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses visits journal
+--@keys partition key due_healthy due_suspect bodies body_uses visits journal borrowers
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped delivered release waiting lane_choice all_lanes
+--@include dropped borrowing delivered release waiting lane_choice all_lanes
 --@constants RESTORE_STEP_BYTES
 local endpoint, limit, only_counts = endpoints[1], args.limit, args.only_counts
 if endpoint.is_enabled == 1 then return restore_reply{} end
@@ -78,6 +78,7 @@ local highest = args.below and '(' .. args.below or '+inf'
 local ids = call('ZREVRANGEBYSCORE', endpoint.dropped_by_number, highest, '-inf', 'WITHSCORES', 'LIMIT', 0, limit)
 local continue_below = #ids == 2 * limit and tonumber(ids[#ids])
 local waiting_events, waiting_bytes = sum_backlog(endpoint.lanes)
+local events_max, bytes_max = limits_of(endpoint, args.lends)
 local restored, restored_bytes, by_lane = 0, 0, {}
 
 local function take(entry, event)
@@ -93,8 +94,7 @@ end
 for i = 1, #ids, 2 do
   local entry = read_dropped_event(call('HGET', endpoint.dropped, ids[i]))
   local event = read_metadata(entry.metadata)
-  local fits = waiting_events + restored < policy.backlog_events
-    and waiting_bytes + restored_bytes + event.bytes <= policy.backlog_bytes
+  local fits = waiting_events + restored < events_max and waiting_bytes + restored_bytes + event.bytes <= bytes_max
   local stays_dropped = entry.reason == 'discarded' or is_overtaken(event)
   if only_counts and not stays_dropped then
     restored = restored + 1
@@ -124,6 +124,7 @@ if not only_counts then
   end
   if continue_below then end_recovery(endpoint) end
   save_and_release()
+  if restored > 0 then borrow_if_needed(endpoint, args.lends) end
 end
 if continue_below then return restore_reply{restored = restored, continue_below = continue_below} end
 return restore_reply{restored = restored, gone = gone_events(endpoint)}

@@ -77,6 +77,8 @@ declare_scripts! {
         below: Option<Digits>,
         limit: usize,
         only_counts: bool,
+        /// Whether the endpoint may become a borrower.
+        lends: bool,
     } -> OnLanes<RestoreReply>;
 
     /// Has the fields of `HandoverRequest`.

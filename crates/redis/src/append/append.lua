@@ -10,6 +10,7 @@
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_CONFLICT APPEND_UNMATCHED APPEND_OUTDATED
 --@constants APPEND_WORKSPACE_DELETED COUNT_FORMAT FIRST_ROUTING_VERSION RETENTION_DELETES_PAYLOADS SEEN_SETS
+--@constants BORROW_FACTOR
 --@records place appended_event pre_lease endpoint lane attempt
 --@include states names chunks seen partial_events routing journal numbering visits
 
@@ -298,7 +299,10 @@ end
 
 -- The bounds of the backlogs only ever increase. Where one exceeds a limit, all lanes are counted.
 local function exceeds_limits(endpoint)
-  return endpoint.events_bound > policy.backlog_events or endpoint.bytes_bound > policy.backlog_bytes
+  local exceeds_plain = endpoint.events_bound > policy.backlog_events or endpoint.bytes_bound > policy.backlog_bytes
+  if not exceeds_plain or call('HEXISTS', endpoint.key, 'borrows') == 0 then return exceeds_plain end
+  return endpoint.events_bound > BORROW_FACTOR * policy.backlog_events
+    or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes
 end
 
 local to_count, beyond_limits, appends = {}, {}, {}

@@ -17,7 +17,7 @@ use super::RedisAppender;
 use crate::connection::{Connection, ScriptCall};
 use crate::generations::{Generations, OnLanes};
 use crate::maintenance::scripts::{Trim, TrimReply};
-use crate::maintenance::{EVENTS_PER_STEP, EndpointPath as Path};
+use crate::maintenance::{DROPS_PER_STEP, EndpointPath as Path};
 
 /// The maximum number of steps to enforce an endpoint's limits. The next append continues.
 const TRIM_STEPS_MAX: usize = 1_000;
@@ -52,7 +52,8 @@ impl RedisAppender {
         let now = self.store.clock.monotonic();
         let trim = |path: Path| {
             let (generations, _) = full.get(&path).filter(|(_, full_at)| now < *full_at + FULL_FOR)?;
-            let trim = Trim { limit: EVENTS_PER_STEP, only_if_asked_for: true };
+            let lends = self.store.recently_lends_to(&path.0)?;
+            let trim = Trim { limit: DROPS_PER_STEP, only_if_asked_for: true, lends };
             let call = self.store.all_lanes_call(&path.0, &path.1, generations, &trim);
             Some((path, call))
         };
@@ -103,12 +104,13 @@ impl RedisAppender {
     async fn trim(&self, path: &Path, appended: &mut Appended) -> Result<()> {
         let (workspace, endpoint) = path;
         let mut connection = self.connection().await?;
+        let lends = self.store.lends_to(workspace).await?;
         for _ in 0..TRIM_STEPS_MAX {
             let generations = self.store.generations(workspace, endpoint).await?;
             if !generations.exists() {
                 break;
             }
-            let trim = Trim { limit: EVENTS_PER_STEP, only_if_asked_for: false };
+            let trim = Trim { limit: DROPS_PER_STEP, only_if_asked_for: false, lends };
             let call = self.store.all_lanes_call(workspace, endpoint, &generations, &trim);
             let OnLanes::Done(reply) = call.run(&mut connection).await? else { continue };
             let has_more = reply.has_more;

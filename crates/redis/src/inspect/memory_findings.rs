@@ -1,8 +1,10 @@
 //! What `recadero doctor` says about the memory of Redis.
 
+use recadero_core::memory_pressure::borrowing::BORROW_FACTOR;
 use recadero_core::memory_pressure::report::{Footprint, NodeMemory, rank};
 use recadero_core::memory_pressure::{bytes_to_free, history_to_free, usage_permille};
 use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::store::format::FORMAT_BORROWING;
 
 use super::finding;
 
@@ -28,6 +30,21 @@ pub fn of_usage((used, max): (u64, u64)) -> Finding {
         (Severity::Ok, "")
     };
     finding(severity, format!("memory is {percent} % full{consequence}"))
+}
+
+/// Whether `RECADERO_BACKLOG_BORROW` has what it needs.
+pub fn of_borrowing(has_memory_limit: bool, format: u64) -> Finding {
+    let obstacle = if !has_memory_limit {
+        "without a known memory limit; set maxmemory or RECADERO_REDIS_MAX_MEMORY, and allow the command INFO"
+    } else if format < FORMAT_BORROWING {
+        "until `recadero migrate` has finished the upgrade"
+    } else {
+        return finding(
+            Severity::Ok,
+            format!("backlogs can borrow free memory, up to {BORROW_FACTOR} times their limits"),
+        );
+    };
+    finding(Severity::Warning, format!("backlogs cannot borrow: RECADERO_BACKLOG_BORROW has no effect {obstacle}"))
 }
 
 /// What the memory is used for, and by whom. Nothing if no deliverer has reported any.

@@ -8,11 +8,12 @@
 --@include limits behind all_lanes
 --@constants EVICTION_WARNING_PREFIX
 local endpoint = endpoints[1]
-if not (is_inactive(endpoint) or args.includes_behind and is_behind_or_postponed(endpoint)) then return trim_reply{} end
+local may_lose = args.only_borrowed or is_inactive(endpoint) or args.includes_behind and is_behind_or_postponed(endpoint)
+if not may_lose then return trim_reply{} end
 local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
 local gone_before = list.gone
 endpoint.is_evicted = true
-local reply = reduce_backlog(endpoint, args.limit, events, stored_bytes(endpoint) - args.bytes)
+local reply = reduce_backlog(endpoint, args.limit, events, stored_bytes(endpoint) - args.bytes, args.only_borrowed)
 if list.gone > gone_before and may_warn(list.eviction_warned_ms) then
   list.eviction_warned_ms = now
   record_drop_warning(endpoint, EVICTION_WARNING_PREFIX, 'dropped', '')

@@ -65,6 +65,8 @@ declare_scripts! {
         limit: usize,
         /// Whether the call was sent before the reply to an append, and does nothing unless that has asked for it.
         only_if_asked_for: bool,
+        /// Whether the endpoint may become a borrower.
+        lends: bool,
     } -> OnLanes<TrimReply>;
 
     Evict = "evict" {
@@ -73,7 +75,11 @@ declare_scripts! {
         bytes: u64,
         /// Whether the endpoint may be behind. Otherwise it must be inactive.
         includes_behind: bool,
+        /// Whether only events beyond the plain limits go. The state of the endpoint does not matter then.
+        only_borrowed: bool,
     } -> OnLanes<TrimReply>;
+
+    MeasureBorrower = "measure_borrower" {} -> OnLanes<BorrowerReply>;
 
     /// Returns whether the owner was warned.
     WarnBehind = "warn_behind" {} -> OnLanes<bool>;
@@ -161,6 +167,15 @@ replies! {
         spare_failures: u64,
         evictable: u64,
         behind: u64,
+    }
+
+    /// All zeros for an endpoint within the plain limits.
+    struct BorrowerReply {
+        events: u64,
+        waiting_bytes: u64,
+        dropped_bytes: u64,
+        /// The memory of the waiting and dropped events.
+        memory: u64,
     }
 
     struct PurgeReply {

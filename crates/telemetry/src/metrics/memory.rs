@@ -39,6 +39,7 @@ impl MemoryMetrics {
         };
         metrics.record(&TelemetryEvent::Memory { used: 0, max: 0 });
         metrics.record(&TelemetryEvent::MemoryByKind { footprint: Footprint::default(), full_in: FORECAST_MAX });
+        metrics.record(&TelemetryEvent::MemoryBorrowed { bytes: 0 });
         for kind in ["rows", "payloads", "dropped"] {
             metrics.count(kind, 0);
         }
@@ -52,6 +53,7 @@ impl MemoryMetrics {
                 self.set(&footprint.kinds());
                 self.full_in.set(full_in.as_secs_f64().round());
             }
+            TelemetryEvent::MemoryBorrowed { bytes } => self.set(&[("borrowed", *bytes)]),
             TelemetryEvent::HistoryCut { rows, payloads } => {
                 self.count("rows", *rows);
                 self.count("payloads", *payloads);

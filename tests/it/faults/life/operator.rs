@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::sleep;
 
 use super::Life;
-use super::customers::{FAILING, new_token};
+use super::customers::{FAILING, STEADY, new_token};
 use super::site::start_redis;
 use crate::rig::{TIMEOUT, until};
 
@@ -38,6 +38,25 @@ impl Life {
         self.publish().await;
         sleep(A_MOMENT).await;
         self.toggle_preset().await;
+    }
+
+    pub async fn borrow_memory(&mut self) {
+        self.until_delivered().await;
+        self.site.borrows = true;
+        let endpoint = self.customers.endpoints[STEADY].clone();
+        self.site.api("POST", &format!("{endpoint}/disable"), Value::Null).await;
+        for waiting in [9, 18] {
+            self.site.restart().await;
+            for _ in 0..3 {
+                self.publish().await;
+            }
+            let all_wait = async || self.site.get(&endpoint).await["backlog"]["events"] == waiting;
+            until("the backlog is beyond its limit", TIMEOUT, all_wait).await;
+        }
+        self.site.api("POST", &format!("{endpoint}/enable"), Value::Null).await;
+        self.until_delivered().await;
+        self.site.borrows = false;
+        self.site.restart().await;
     }
 
     pub async fn toggle_archive(&mut self) {

@@ -25,6 +25,8 @@ pub struct Site {
     pub folder: TempDir,
     pub has_preset: bool,
     pub has_archive: bool,
+    /// Whether backlogs have a low limit, and borrow beyond it.
+    pub borrows: bool,
     pub retention: &'static str,
     /// The numbers of the encryption keys. The first one encrypts.
     pub keys: Vec<u8>,
@@ -44,6 +46,7 @@ impl Site {
             folder: tempfile::tempdir().unwrap(),
             has_preset: true,
             has_archive: true,
+            borrows: false,
             retention: "30d",
             keys: vec![1],
             ahead_s: 0,
@@ -81,6 +84,9 @@ impl Site {
             .with("RECADERO_PRESET", if self.has_preset { "general" } else { "" })
             .with("RECADERO_RECOVERY", if self.has_preset { "1s" } else { "" })
             .with("RECADERO_ARCHIVE_URL", if self.has_archive { &archive } else { "" })
+            .with("RECADERO_BACKLOG_BORROW", if self.borrows { "true" } else { "" })
+            .with("RECADERO_BACKLOG_MAX_EVENTS", if self.borrows { "8" } else { "" })
+            .with("RECADERO_REDIS_MAX_MEMORY", if self.borrows { "1GiB" } else { "" })
             .with("RECADERO_ARCHIVE_RETENTION", self.retention)
             .with("RECADERO_ARCHIVE_INTERVAL", "1s")
             .with("RECADERO_TEST_CLOCK_AHEAD", &self.ahead_s.to_string())

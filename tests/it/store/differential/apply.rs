@@ -59,6 +59,8 @@ pub enum Op {
     MaintainDue(Partition, Vec<WorkspaceId>, Duration),
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
+    /// Measures the borrowers, and evicts this many bytes from each.
+    TakeBack(u64),
     WarnBehind(EvictionCandidate),
     CutHistory(EvictionCandidate, HistoryKind),
     Heartbeat(String),
@@ -227,6 +229,16 @@ impl Subject {
             }
             Op::Evict(candidate, bytes) => text(store.evict(candidate, *bytes).await.map(sorted)),
             Op::EvictBehind(candidate, bytes) => text(store.evict_behind(candidate, *bytes).await.map(sorted)),
+            Op::TakeBack(bytes) => {
+                let mut results = Vec::new();
+                for mut borrower in store.borrowers(&ALL_PARTITIONS).await.expect("borrowers") {
+                    // Each store has its own estimate.
+                    borrower.memory = borrower.memory.min(1);
+                    let evicted = store.evict_borrowed(&borrower, *bytes, 0).await.map(sorted);
+                    results.push(format!("{borrower:?} took back {evicted:?}"));
+                }
+                results.join(", ")
+            }
             Op::WarnBehind(candidate) => format!("is_warned: {}", text(store.warn_behind(candidate).await)),
             Op::CutHistory(candidate, kind) => {
                 let cut = store.cut_history(candidate, *kind).await;

@@ -221,6 +221,9 @@ impl Generator {
                 ids.into_iter().collect(),
             ));
         }
+        if self.profile == Profile::Borrowing && self.chance(40) {
+            return Op::TakeBack(if self.chance(4) { u64::MAX } else { self.random.random_range(1..400) });
+        }
         if self.profile == Profile::Postponements
             && self.chance(10)
             && let Some(lease) = self.leases.choose(&mut self.random)

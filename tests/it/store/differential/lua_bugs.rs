@@ -56,7 +56,7 @@ const BUGS: &[Bug] = &[
     (61, "= entry.reason == 'discarded' or is_overtaken(event)", "= is_overtaken(event)"),
     (61, "if delivered[lane_of(event.contact, targets)] > event.seq then return true end", ""),
     (61, "if generations[i].first_seq <= event.seq then", "if true then"),
-    (61, "waiting_events + restored < policy.backlog_events", "true"),
+    (61, "waiting_events + restored < events_max", "true"),
     (61, "push_ahead(event.seq)", "push_ahead(0)"),
     (61, "seq_of(head) < oldest_seq then end_lease(lane) else", "seq_of(head) < oldest_seq then clear_head(lane) else"),
     (9, "while newest and seq_of(newest) > seq do", "while false do"),
@@ -276,6 +276,15 @@ const TIMEOUT_BUGS: &[Bug] = &[
     (300, "lane.due_ms > lease_end_ms and is_leased(lane)", "false"),
 ];
 
+/// Bugs that only backlogs show which borrow.
+const BORROWING_BUGS: &[Bug] = &[
+    (860, "and (not only_borrowed or exceeds_plain_limits(endpoint))", ""),
+    (860, "and (not only_borrowed or stored_bytes(endpoint) > policy.backlog_bytes)", ""),
+    (860, "args.only_borrowed or is_inactive(endpoint)", "is_inactive(endpoint)"),
+    (860, "call('HDEL', endpoint.key, 'borrows')", ""),
+    (861, "or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes", ""),
+];
+
 /// Bugs that only postponed lanes show.
 const POSTPONEMENT_BUGS: &[Bug] = &[
     (900, "set_state(lane, WAITING, now + args.wait_ms)", ""),
@@ -367,7 +376,8 @@ fn assert_agrees(seed: u64) {
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
     for (_, correct, _) in
-        [BUGS, BATCH_BUGS, CLOCK_BUGS, TIMEOUT_BUGS, POSTPONEMENT_BUGS, JOURNAL_BUGS, VISIT_BUGS].concat()
+        [BUGS, BATCH_BUGS, CLOCK_BUGS, TIMEOUT_BUGS, BORROWING_BUGS, POSTPONEMENT_BUGS, JOURNAL_BUGS, VISIT_BUGS]
+            .concat()
     {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
@@ -397,6 +407,12 @@ fn every_bug_in_a_script_is_found_when_the_clock_steps() {
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_with_timeouts_of_endpoints() {
     assert_found(TIMEOUT_BUGS, &seeds_of(Profile::Timeouts));
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn every_bug_in_a_script_is_found_with_borrowed_memory() {
+    assert_found(BORROWING_BUGS, &seeds_of(Profile::Borrowing));
 }
 
 #[test]

@@ -19,6 +19,8 @@ pub enum Profile {
     UnbatchedArchive,
     /// Like `ClockSteps`, and an egress outage postpones lanes.
     Postponements,
+    /// Backlogs borrow memory, which is taken back.
+    Borrowing,
     /// Failures, rates and changes of endpoints are rare, so that many claims and commits take the fast path.
     Healthy,
     /// Like `Healthy`, with the journals of an archive.
@@ -35,6 +37,7 @@ impl Profile {
             200..300 => Self::ClockSteps,
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
+            860..900 => Self::Borrowing,
             900..1_000 => Self::Postponements,
             _ => Self::Archive,
         }

@@ -34,6 +34,8 @@ pub struct EndpointState {
     pub config: Arc<Config>,
     /// The fingerprint of the client certificate of whose expiry the owner was warned last.
     pub warned_certificate: Option<String>,
+    /// Whether it is a borrower of memory.
+    pub borrows: bool,
     /// The enable epoch in which an unfinished restore or hand-over has ended the automatic recovery.
     pub recovery_ended_in: Option<u64>,
     /// Whether the workspace's plan does not include webhooks.
@@ -79,6 +81,7 @@ impl EndpointState {
             generations: LaneGenerations::new(config.lanes),
             config: Arc::new(config),
             warned_certificate: None,
+            borrows: false,
             recovery_ended_in: None,
             lanes: BTreeMap::new(),
             last_seq: 0,

@@ -16,7 +16,7 @@ use super::lane_generations::LaneGeneration;
 impl EndpointState {
     /// Makes one step of a restoration.
     pub fn restore(&mut self, request: RestoreRequest, operation: &mut Operation<'_>) -> RestoreStep {
-        let (now_ms, limits) = (operation.now_ms, &operation.policy.limits);
+        let (now_ms, limits) = (operation.now_ms, self.limits(operation.policy));
         if self.disabled.is_none() {
             return RestoreStep::NOTHING;
         }
@@ -41,6 +41,7 @@ impl EndpointState {
             }
             self.record_requeued(seq, seq, &event, operation);
             self.restore_event(seq, event, now_ms);
+            self.borrow_if_needed(operation.policy);
             (restored, restored_bytes) = (restored + 1, restored_bytes + bytes);
             if restored_bytes >= RESTORE_STEP_BYTES {
                 next = Some(seq);

@@ -1,0 +1,107 @@
+//! Backlogs that exceed their limits while the store has room (`RECADERO_BACKLOG_BORROW`).
+//!
+//! An endpoint becomes a *borrower* when an append or a restore takes it beyond its plain limits, in a process that has the
+//! option and knows the memory limit. The store records that with the endpoint. All processes then apply the larger limits to
+//! it, whatever their own options and readings, until it is found within the plain limits again.
+//!
+//! Rejected: a limit that follows the free memory. One wrong reading would delete days of events.
+
+use std::collections::BTreeMap;
+
+use super::relief::{HISTORY_MARGIN, lower_largest, scale};
+use super::report::NodeMemory;
+use super::{SAFE_PERCENT, critical_bytes, excess};
+use crate::ids::{EndpointId, WorkspaceId};
+use crate::settings::policy::Limits;
+
+/// A borrower may hold this many times the limits on events and bytes.
+pub const BORROW_FACTOR: u64 = 50;
+
+/// An endpoint that is beyond its plain limits.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Borrower {
+    pub workspace: WorkspaceId,
+    pub endpoint: EndpointId,
+    /// See [`borrowed_bytes`].
+    pub bytes: u64,
+    /// An estimate of the store's memory that these bytes take.
+    pub memory: u64,
+}
+
+impl Borrower {
+    /// How many bytes of its bodies have to go to free this much memory.
+    pub fn bytes_for(&self, memory: u64) -> u64 {
+        scale(self.bytes, memory, self.memory)
+    }
+}
+
+/// The limits of a borrower.
+pub fn enlarged(limits: &Limits) -> Limits {
+    Limits {
+        backlog_events: limits.backlog_events.saturating_mul(BORROW_FACTOR),
+        backlog_bytes: limits.backlog_bytes.saturating_mul(BORROW_FACTOR),
+        ..limits.clone()
+    }
+}
+
+/// The bytes of bodies, as published, by which an endpoint exceeds the plain limits. Events beyond the limit on their number
+/// count with the average size. The result is 0 only within both limits.
+pub fn borrowed_bytes(limits: &Limits, events: u64, waiting_bytes: u64, dropped_bytes: u64) -> u64 {
+    let by_bytes = (waiting_bytes + dropped_bytes).saturating_sub(limits.backlog_bytes);
+    let by_events = scale(waiting_bytes.max(1), events.saturating_sub(limits.backlog_events), events);
+    by_bytes.max(by_events)
+}
+
+/// The borrowed memory that a node takes back without waiting for new reports, because its intake is about to stop.
+pub fn urgent_memory(node: &NodeMemory) -> u64 {
+    let (used, max) = node.usage;
+    let used = used.saturating_sub(HISTORY_MARGIN * node.footprint().spare_deliveries);
+    if critical_bytes((used, max)) > 0 { excess(used, max, SAFE_PERCENT) } else { 0 }
+}
+
+/// Divides memory that has to be freed among borrowers. The workspace with the most loses until it is level with the next,
+/// and so do its endpoints.
+pub fn losses(borrowers: &[Borrower], memory: u64) -> Vec<(&Borrower, u64)> {
+    let mut workspaces = BTreeMap::<&WorkspaceId, (Vec<(&Borrower, u64)>, u64)>::new();
+    for borrower in borrowers {
+        let (endpoints, total) = workspaces.entry(&borrower.workspace).or_default();
+        endpoints.push((borrower, borrower.memory));
+        *total += borrower.memory;
+    }
+    let of_workspaces = lower_largest(workspaces.into_values().collect(), memory);
+    of_workspaces.into_iter().flat_map(|(endpoints, loss)| lower_largest(endpoints, loss)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::Partition;
+    use crate::memory_pressure::report::{Footprint, MemoryReport};
+
+    #[test]
+    fn the_workspace_that_has_borrowed_most_loses_first_however_many_endpoints_it_has() {
+        let borrowers =
+            [("a", "ep_1", 40), ("a", "ep_2", 40), ("b", "ep_3", 60)].map(|(workspace, endpoint, memory)| Borrower {
+                workspace: WorkspaceId::trusted(workspace),
+                endpoint: EndpointId::trusted(endpoint),
+                bytes: 1,
+                memory,
+            });
+        let lost = |memory| {
+            let losses = losses(&borrowers, memory).into_iter().map(|(it, loss)| format!("{}={loss}", it.endpoint));
+            losses.collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!([0, 20, 60].map(lost), ["", "ep_1=10 ep_2=10", "ep_1=20 ep_2=20 ep_3=20"]);
+    }
+
+    #[test]
+    fn memory_is_urgent_only_above_90_percent_without_the_history_of_deliveries() {
+        let urgent = |usage, spare_deliveries| {
+            let footprint = Footprint { spare_deliveries, ..Footprint::default() };
+            let partitions = vec![(Partition(0), MemoryReport { footprint, ..MemoryReport::default() })];
+            urgent_memory(&NodeMemory { usage, partitions })
+        };
+        assert_eq!([urgent((900, 1_000), 0), urgent((950, 1_000), 0), urgent((950, 1_000), 50)], [0, 100, 0]);
+        assert_eq!(urgent((950, 0), 0), 0, "the limit is unknown");
+    }
+}
