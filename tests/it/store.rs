@@ -43,5 +43,6 @@ mod redis_later_data;
 mod redis_lists;
 mod redis_open;
 mod redis_platform;
+mod redis_scans;
 mod redis_search;
 pub mod store_fixture;

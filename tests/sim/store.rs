@@ -56,6 +56,7 @@ use recadero_core::reporting::notice::Channel;
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::records::Consequence;
+use recadero_core::store::scans::{Enabling, Lookup, Matches, Scope};
 use tokio::sync::mpsc;
 
 use crate::op_log::{self, ALL, Op, OpLog, format_reply};
@@ -779,6 +780,16 @@ impl AdminStore for Connection {
     ) -> Result<HandoverStep> {
         self.memory().hand_over(workspace, endpoint, request).await
     }
+    async fn enable_within(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        discard: bool,
+        _time_max: Duration,
+    ) -> Result<Option<Enabling>> {
+        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
+        Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
+    }
     async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
         self.memory().switch(workspace, endpoint, to).await
     }
@@ -847,6 +858,32 @@ impl QueryStore for Connection {
     }
     async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>> {
         self.memory().waiting_among(workspace, endpoint, numbers).await
+    }
+    async fn look_up(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        scope: Scope,
+    ) -> Result<Lookup> {
+        self.memory().look_up(workspace, endpoint, event, scope).await
+    }
+    async fn waiting_of_contact(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        contact: ContactHash,
+        time_max: Duration,
+    ) -> Result<Matches> {
+        self.memory().waiting_of_contact(workspace, endpoint, contact, time_max).await
+    }
+    async fn dropped_event(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<DroppedEvent>> {
+        self.memory().dropped_event(workspace, endpoint, event).await
     }
     async fn drops_of(
         &self,

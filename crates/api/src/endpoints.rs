@@ -190,6 +190,8 @@ pub async fn delete(
     request_body = Enable,
     responses(
         (status = 200, body = EndpointView, headers(("ETag" = String))),
+        (status = 202, body = EndpointView, headers(("ETag" = String)),
+            description = "A long backlog is still being discarded. The endpoint is enabled when that ends."),
         (status = 409, description = "`conflict`: the event of `after` does not wait, or the endpoint is enabled already",
             body = problem::Body, content_type = "application/problem+json"),
     ),
@@ -198,21 +200,21 @@ pub async fn enable(
     State(service): State<Arc<Service>>,
     at: EndpointPath,
     Body(enable): Body<Enable>,
-) -> Result<Tagged<EndpointView>, Problem> {
+) -> Result<(StatusCode, Tagged<EndpointView>), Problem> {
     let backlog = enable.backlog.unwrap_or_default();
     if let Some(after) = enable.after {
         let removed =
             service.enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, backlog)?).await?;
         let mut view = EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service);
         view.body.add_handover(removed);
-        return Ok(view);
+        return Ok((StatusCode::OK, view));
     }
     let enabled = service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
     let mut view = EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service);
     if backlog == Backlog::All {
         view.body.add_restoration(enabled);
     }
-    Ok(view)
+    Ok((if enabled.is_pending { StatusCode::ACCEPTED } else { StatusCode::OK }, view))
 }
 
 /// Null in `after` is refused like an empty id. If it counted as missing, a script whose lookup has failed would have everything

@@ -14,6 +14,7 @@ pub mod event_search;
 #[doc(hidden)]
 pub mod events;
 pub(crate) mod log_extent;
+pub(crate) mod lookup;
 pub(crate) mod queue;
 #[doc(hidden)]
 pub mod replays;

@@ -173,6 +173,7 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
             received_ms = entry.received_ms()?.unwrap_or(entry.at_ms);
             let delivery = states(&view, &[Queued::of(&entry, id.clone())]).await?.pop();
             found.state = delivery.and_then(|delivery| delivery.state).map(|(state, _)| state);
+            found.seq = Some(entry.number());
             found.event_type = Some(entry.event()?.event_type);
             let mut payloads = view.scan_for(&[view.payload_key(&entry)]).await?;
             found.event = view.payload(&entry, &mut payloads).await?;

@@ -111,6 +111,8 @@ pub mod records;
 pub mod replays;
 pub mod restore;
 pub mod retrying_lane;
+#[doc(hidden)]
+pub mod scans;
 pub mod search;
 pub mod seek;
 

@@ -3,6 +3,7 @@
 //! Scripts only store the routing of a workspace, as JSON. It is read and changed here, and the script that writes it
 //! checks that it has not changed in the meantime.
 
+mod enabling;
 pub(crate) mod erasure;
 pub(crate) mod routing_text;
 pub(crate) mod scripts;
@@ -24,24 +25,23 @@ use recadero_core::store::records::{
     Switched, TEST_REPEAT_ROWS, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
+use recadero_core::store::scans::Enabling;
 use recadero_core::store::{AdminStore, Result};
 use redis::Value;
 
 use self::routing_text::{RoutingText, added_route, with_added_routes};
 use self::scripts::{
-    Delete, Disable, Enable, HandOver, HandoverCode, PutCode, PutEndpoint, PutWorkspace, ReadRouting, RecordTest,
-    Resend, Restore, RevokeTokens, RoutingChange, RoutingReply, SwitchCode, UnblockLane,
+    Delete, Disable, HandOver, HandoverCode, PutCode, PutEndpoint, PutWorkspace, ReadRouting, RecordTest, Resend,
+    Restore, RevokeTokens, RoutingChange, RoutingReply, SwitchCode, UnblockLane,
 };
 use crate::append::read_routing;
 use crate::generations::{Generation, Generations};
 use crate::reply::bytes;
+use crate::scans::Scan;
 use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
 use crate::scripts::arguments::{Digits, Key};
 use crate::unknown_fields::to_json_over;
 use crate::{RedisStore, stored_config};
-
-/// The maximum number of events that one step of discarding drops.
-const DISCARDS_PER_STEP: usize = 1_000;
 
 #[async_trait]
 impl AdminStore for RedisStore {
@@ -57,11 +57,7 @@ impl AdminStore for RedisStore {
     }
 
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>> {
-        let delete = |store: Self| async move {
-            store.cut_unused_journal(workspace).await?;
-            store.delete(workspace, None).await
-        };
-        self.change(StoreOperation::DeleteWorkspace, self.partition(workspace), delete).await
+        self.delete(StoreOperation::DeleteWorkspace, workspace, None).await
     }
 
     async fn revoke_tokens(&self, workspace: &WorkspaceId) -> Result<u64> {
@@ -81,13 +77,22 @@ impl AdminStore for RedisStore {
     }
 
     async fn delete_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<u64>> {
-        let delete = |store: Self| async move { store.delete(workspace, Some(endpoint)).await };
-        self.change(StoreOperation::DeleteEndpoint, self.partition(workspace), delete).await
+        self.delete(StoreOperation::DeleteEndpoint, workspace, Some(endpoint)).await
     }
 
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
         let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
         Ok(switched.map(|switched| switched.discarded))
+    }
+
+    async fn enable_within(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        discard: bool,
+        time_max: Duration,
+    ) -> Result<Option<Enabling>> {
+        self.enable_in_steps(workspace, endpoint, discard, time_max).await
     }
 
     async fn restore(
@@ -97,10 +102,11 @@ impl AdminStore for RedisStore {
         request: RestoreRequest,
     ) -> Result<RestoreStep> {
         let restore = |store: Self| async move { store.restore_step(workspace, endpoint, request).await };
-        match request.only_counts {
-            true => self.timed(StoreOperation::Restore, restore(self.clone())).await,
-            false => self.change(StoreOperation::Restore, self.partition(workspace), restore).await,
+        if !request.only_counts {
+            return self.change_step(workspace, Scan::Move, StoreOperation::Restore, restore).await;
         }
+        let count = |store: Self| self.timed(StoreOperation::Restore, restore(store));
+        self.list_step(workspace, request.below.is_some(), count).await
     }
 
     async fn hand_over(
@@ -110,7 +116,7 @@ impl AdminStore for RedisStore {
         request: HandoverRequest,
     ) -> Result<HandoverStep> {
         let step = |store: Self| async move { store.hand_over_step(workspace, endpoint, request).await };
-        self.change(StoreOperation::HandOver, self.partition(workspace), step).await
+        self.change_step(workspace, Scan::Move, StoreOperation::HandOver, step).await
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
@@ -121,8 +127,8 @@ impl AdminStore for RedisStore {
         let partition = self.partition(workspace);
         match to {
             Switch::Enable { discard } => {
-                let enable = |store: Self| async move { store.enable_in_steps(workspace, endpoint, discard).await };
-                self.change(StoreOperation::Enable, partition, enable).await
+                let enabling = self.enable_in_steps(workspace, endpoint, discard, Duration::MAX).await?;
+                Ok(enabling.map(|enabling| enabling.switched))
             }
             Switch::Disable => {
                 let call = self.endpoint_call(workspace, endpoint, &Disable {});
@@ -280,25 +286,6 @@ impl RedisStore {
         }))
     }
 
-    async fn enable_in_steps(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        discards: bool,
-    ) -> Result<Option<Switched>> {
-        let (mut discarded, mut last_seq) = (0, None);
-        loop {
-            let enable = Enable { discards, limit: DISCARDS_PER_STEP, last_seq };
-            let Some(step) = self.run_on_lanes(workspace, endpoint, &enable).await? else { return Ok(None) };
-            discarded += step.dropped;
-            last_seq = step.continue_until;
-            if last_seq.is_none() {
-                let change = if step.was_enabled { StatusChange::Nothing } else { StatusChange::Status };
-                return Ok(Some(Switched { change, discarded }));
-            }
-        }
-    }
-
     async fn restore_step(
         &self,
         workspace: &WorkspaceId,
@@ -381,8 +368,19 @@ impl RedisStore {
     }
 
     /// Deletes an endpoint, or a workspace with all of its endpoints. Returns the number of dropped events.
-    async fn delete(&self, workspace: &WorkspaceId, endpoint: Option<&EndpointId>) -> Result<Option<u64>> {
-        let deletion = self.writers.change(workspace, || self.try_delete(workspace, endpoint)).await?;
+    async fn delete(
+        &self,
+        operation: StoreOperation,
+        workspace: &WorkspaceId,
+        endpoint: Option<&EndpointId>,
+    ) -> Result<Option<u64>> {
+        let delete = |store: Self| async move {
+            if endpoint.is_none() {
+                store.cut_unused_journal(workspace).await?;
+            }
+            store.writers.change(workspace, || store.try_delete(workspace, endpoint)).await
+        };
+        let deletion = self.change(operation, self.partition(workspace), delete).await?;
         for route in &deletion.routes {
             self.purge(workspace, &route.endpoint).await?;
         }

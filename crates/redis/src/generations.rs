@@ -6,7 +6,7 @@
 
 use std::future::Future;
 
-use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
@@ -64,6 +64,14 @@ impl Generations {
         let generations = self.current.iter().chain(&self.ended);
         let lanes = generations.flat_map(|generation| (0..generation.lanes).map(|index| (generation.number, index)));
         frame.add_named_lanes(workspace, endpoint, &self.version, lanes);
+    }
+
+    /// The lane that a contact has in each generation, also in those that have ended.
+    pub fn lanes_of(&self, ContactHash(hash): ContactHash) -> impl Iterator<Item = (u32, u16)> {
+        self.current.iter().chain(&self.ended).map(move |generation| {
+            let index = hash % u64::from(generation.lanes.max(1));
+            (generation.number, u16::try_from(index).expect("a remainder of a u16 fits into a u16"))
+        })
     }
 
     pub fn lane_count(&self) -> usize {

@@ -48,6 +48,7 @@ mod record;
 mod replays;
 mod replication;
 mod reply;
+mod scans;
 mod schema;
 mod scripts;
 mod stored_config;
@@ -121,6 +122,7 @@ pub struct RedisStore {
     _watch: Arc<DropGuard>,
     failures: Arc<Failures>,
     writers: Writers,
+    scans: Arc<scans::Scans>,
     clock: Clock,
     /// Replaces the server's time in scripts. Only tests set it.
     script_clock: Option<Clock>,

@@ -29,6 +29,7 @@ use crate::connection::{Connection, server_checks};
 use crate::generations::{Generations, parse_list};
 use crate::json::to_json;
 use crate::reply::{array, corrupt, number, optional_string, string};
+use crate::scans::Scan;
 use crate::schema::constants::{INACTIVE_BACKLOG_PREFIX, SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
 use crate::schema::texts::DeletedEndpointText;
 use crate::scripts::arguments::Key;
@@ -39,6 +40,9 @@ pub(super) const EVENTS_PER_STEP: usize = 1_000;
 
 /// The same for limits and evictions. One step covers all events of an append.
 pub(super) const DROPS_PER_STEP: usize = 300;
+
+/// The steps of a purge that its caller waits for. The others run in the background.
+const PURGE_STEPS_AT_ONCE: usize = 8;
 
 /// An endpoint with its workspace. A script returns it as `<workspace>/<endpoint>`.
 pub(super) type EndpointPath = (WorkspaceId, EndpointId);
@@ -198,7 +202,17 @@ impl RedisStore {
         let generations = Generations { current: parse_list(deleted.generations)?, ..Generations::default() };
         let purge = Purge { limit: EVENTS_PER_STEP, shares_bodies: deleted.shares_bodies == 1 };
         let call = self.all_lanes_call(workspace, endpoint, &generations, &purge);
-        while self.connections.run(&call).await?.has_more {}
+        for _ in 0..PURGE_STEPS_AT_ONCE {
+            if !self.connections.run(&call).await?.has_more {
+                return Ok(());
+            }
+        }
+        self.finish_in_background(workspace, endpoint, |store, workspace, _| async move {
+            let call = &call;
+            let step = |metered: Self| async move { metered.connections.run(call).await };
+            while store.scan_step(&workspace, Scan::Move, step).await?.has_more {}
+            Ok(())
+        });
         Ok(())
     }
 

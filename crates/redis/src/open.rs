@@ -152,6 +152,7 @@ impl RedisStore {
             required_durability,
             tries_usual_cases: true,
             writers: Writers::default(),
+            scans: Arc::default(),
             clock: Clock::system(),
             script_clock,
             clock_watch: Arc::default(),

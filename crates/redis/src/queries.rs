@@ -1,16 +1,18 @@
 //! What the API and the console read.
 
 pub(crate) mod all_partitions;
+mod backlog;
 pub(crate) mod query_replies;
 pub(crate) mod scripts;
 pub(crate) mod unknown_rows;
 
 use std::ops::Range;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::batching::fitting_prefix;
 use recadero_core::clock::millis;
-use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::progress::{Progress, Reading};
@@ -23,14 +25,15 @@ use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
 use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::scans::{Lookup, Matches, Scope};
 use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 
 use self::query_replies::{read_attempts, read_dropped_event, read_drops, read_endpoint, read_past_events, sum_hours};
 use self::scripts::{
-    EventReply, LocateEvent, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedSpan, ReadDropsOf, ReadEndpoints,
-    ReadHistory, ReadKeptPayloads, ReadLogReach, ReadProgress, ReadQuota, ReadRetrying, ReadStats, ReadWaitingAmong,
+    EventReply, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedEvent, ReadDroppedSpan, ReadDropsOf,
+    ReadEndpoints, ReadHistory, ReadKeptPayloads, ReadLogReach, ReadProgress, ReadQuota, ReadRetrying, ReadStats,
     SpanReply,
 };
 use crate::RedisStore;
@@ -40,6 +43,7 @@ use crate::generations::{OnLanes, retry_on_change};
 use crate::log_row::LogRows;
 use crate::record::Record;
 use crate::reply::{array, bytes, corrupt, optional_string};
+use crate::scans::Scan;
 use crate::schema::LossRecord;
 use crate::schema::constants::EXTERNAL_ID_PREFIX;
 use crate::schema::texts::FailureText;
@@ -172,7 +176,9 @@ impl QueryStore for RedisStore {
         let limit = limit.min(PAGE_ROWS_MAX);
         let read = |position: Option<u64>| async move {
             let call = self.endpoint_call(workspace, endpoint, &ReadAttempts { before: position.or(before), limit });
-            let rows = self.timed(StoreOperation::Attempts, self.connections.run(&call)).await?;
+            let step =
+                |store: Self| async move { store.timed(StoreOperation::Attempts, store.connections.run(&call)).await };
+            let rows = self.list_step(workspace, before.is_some(), step).await?;
             read_attempts(&self.log_rows(workspace, endpoint), rows, limit)
         };
         self.known_page("attempts", limit, read).await
@@ -222,16 +228,17 @@ impl QueryStore for RedisStore {
     ) -> Result<History> {
         let limit = limit.min(PAGE_ROWS_MAX);
         let read = ReadHistory { after, limit };
-        let reply = self.timed(StoreOperation::History, self.run_on_lanes(workspace, endpoint, &read)).await?;
+        let step = |store: Self| async move {
+            store.timed(StoreOperation::History, store.run_on_lanes(workspace, endpoint, &read)).await
+        };
+        let reply = self.scan_step(workspace, Scan::List, step).await?;
         let Some(reply) = reply else { return Ok(History::default()) };
         let events = read_past_events(&self.log_rows(workspace, endpoint), &reply)?;
         Ok(History::part(self.known_rows("events", events.into_iter()), after, limit, reply.last_seq))
     }
 
     async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>> {
-        let read = ReadWaitingAmong { numbers: numbers.to_vec() };
-        let waiting = self.timed(StoreOperation::History, self.run_on_lanes(workspace, endpoint, &read)).await?;
-        Ok(waiting.unwrap_or_default())
+        self.find_numbers(workspace, endpoint, numbers).await
     }
 
     async fn drops_of(
@@ -241,7 +248,9 @@ impl QueryStore for RedisStore {
         event: &EventId,
     ) -> Result<Vec<PastEvent>> {
         let call = self.endpoint_call(workspace, endpoint, &ReadDropsOf { event: event.to_string() });
-        let reply = self.timed(StoreOperation::History, self.connections.run(&call)).await?;
+        let step =
+            |store: Self| async move { store.timed(StoreOperation::History, store.connections.run(&call)).await };
+        let reply = self.scan_step(workspace, Scan::List, step).await?;
         let mut drops = self.known_rows("events", read_drops(&reply)?.into_iter());
         drops.sort_by_key(|drop| drop.seq);
         drops.dedup();
@@ -305,7 +314,9 @@ impl QueryStore for RedisStore {
             limit: limit.min(PAGE_ROWS_MAX),
         };
         let call = self.endpoint_call(workspace, endpoint, &read);
-        let SpanReply { events, next } = self.timed(StoreOperation::DroppedSpan, self.connections.run(&call)).await?;
+        let step =
+            |store: Self| async move { store.timed(StoreOperation::DroppedSpan, store.connections.run(&call)).await };
+        let SpanReply { events, next } = self.scan_step(workspace, Scan::Move, step).await?;
         Ok(DroppedSpan { events, next })
     }
 
@@ -332,7 +343,40 @@ impl QueryStore for RedisStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>> {
-        Ok(self.locate(workspace, endpoint, event, false).await?.map(|(_, located)| located))
+        Ok(self.look_up(workspace, endpoint, event, Scope::Within(Duration::MAX)).await?.found())
+    }
+
+    async fn look_up(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        scope: Scope,
+    ) -> Result<Lookup> {
+        Ok(self.locate(workspace, endpoint, event, false, scope).await?.0)
+    }
+
+    async fn waiting_of_contact(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        contact: ContactHash,
+        time_max: Duration,
+    ) -> Result<Matches> {
+        self.search_contact(workspace, endpoint, contact, time_max).await
+    }
+
+    async fn dropped_event(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<DroppedEvent>> {
+        let call = self.endpoint_call(workspace, endpoint, &ReadDroppedEvent { event: event.to_string() });
+        let Some(row) = self.timed(StoreOperation::Dropped, self.connections.run(&call)).await? else {
+            return Ok(None);
+        };
+        Ok(read_dropped_event(row, |stored| self.published_event(workspace, stored))?.1)
     }
 
     async fn waiting_seq(
@@ -341,10 +385,10 @@ impl QueryStore for RedisStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<u64>> {
-        let located = self.locate(workspace, endpoint, event, true).await?;
-        match located.filter(|(_, located)| located.place.is_some()) {
-            Some((_, located)) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
-            waiting => Ok(waiting.map(|(seq, _)| seq)),
+        let (lookup, seq) = self.locate(workspace, endpoint, event, true, Scope::Within(Duration::MAX)).await?;
+        match lookup.found().filter(|located| located.place.is_some()) {
+            Some(located) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
+            waiting => Ok(waiting.and(seq)),
         }
     }
 
@@ -359,33 +403,6 @@ impl QueryStore for RedisStore {
 }
 
 impl RedisStore {
-    /// Finds an event, with its number.
-    async fn locate(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-        finds_erased: bool,
-    ) -> Result<Option<(u64, LocatedEvent)>> {
-        let locate = async {
-            // Each call continues at a higher number, so the search ends.
-            let mut from = Some(0);
-            let generations = self.generations(workspace, endpoint).await?;
-            while let Some(position) = from {
-                let locate = LocateEvent { event: event.to_string(), from: position, finds_erased };
-                let reply =
-                    self.connections.run(&self.all_lanes_call(workspace, endpoint, &generations, &locate)).await?;
-                if let Some(event) = reply.event {
-                    let (seq, event) = self.numbered_event(workspace, event)?;
-                    return Ok(Some((seq, LocatedEvent { event, place: reply.place.map(Into::into) })));
-                }
-                from = reply.continue_at;
-            }
-            Ok(None)
-        };
-        self.timed(StoreOperation::LocateEvent, locate).await
-    }
-
     fn numbered_event(&self, workspace: &WorkspaceId, reply: EventReply) -> Result<(u64, QueuedEvent)> {
         let stored = StoredEvent::decode_with_shared_body(&reply.metadata, reply.body, reply.shared_body)?;
         Ok((stored.seq, self.published_event(workspace, stored)?))

@@ -53,7 +53,12 @@ impl ReplayStore for RedisStore {
         let limit = limit.min(PAGE_ROWS_MAX);
         let read = |position: Option<u64>| async move {
             let read = ReadResendable { after: position.unwrap_or(after), limit };
-            let Some(reply) = self.run_on_lanes(workspace, endpoint, &read).await? else { return Ok(Vec::new()) };
+            let step = |store: Self| async move {
+                store.timed(StoreOperation::Resendable, store.run_on_lanes(workspace, endpoint, &read)).await
+            };
+            // A replay reads less at a time, and has a pace of its own.
+            let is_scan = after > 0 && limit == PAGE_ROWS_MAX;
+            let Some(reply) = self.list_step(workspace, is_scan, step).await? else { return Ok(Vec::new()) };
             let mut events = Vec::new();
             for entry in reply.dropped {
                 let (dropped_ms, reason, metadata) = split_dropped(&entry)?;
@@ -68,7 +73,7 @@ impl ReplayStore for RedisStore {
             events.truncate(limit);
             Ok(events)
         };
-        self.timed(StoreOperation::Resendable, self.known_page("dropped", limit, read)).await
+        self.known_page("dropped", limit, read).await
     }
 
     async fn waiting_copies(

@@ -103,7 +103,7 @@ pub(super) const WORKSPACE_KEYS: &[(&str, &str, &str)] = &[
         "key",
         "hash",
         "record, plan, rate, notice URLs, routing and its version, token generation, endpoint counts, partial events, \
-         external ids",
+         external ids, the budget of scans",
     ),
     ("configs", "hash", "the configurations of its endpoints, as JSON"),
     ("failures", "sorted set", "the window of the error quota; see lua/include/endpoint_state.lua"),

@@ -64,7 +64,7 @@ pub(crate) struct Declarations {
 /// The name of a script's file, and the script.
 pub(crate) type Listed = (&'static str, fn() -> &'static Script);
 
-const SUBJECTS: [&[Listed]; 15] = [
+const SUBJECTS: [&[Listed]; 16] = [
     crate::admin::scripts::ALL,
     crate::append::scripts::ALL,
     crate::audit::scripts::ALL,
@@ -80,6 +80,7 @@ const SUBJECTS: [&[Listed]; 15] = [
     crate::outbox::scripts::ALL,
     crate::queries::scripts::ALL,
     crate::replays::scripts::ALL,
+    crate::scans::scripts::ALL,
 ];
 
 /// All scripts as Redis gets them, each with the name of its file.

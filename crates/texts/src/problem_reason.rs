@@ -30,6 +30,11 @@ pub enum ProblemReason {
 
     // Load
     TimedOut,
+    /// The time was over before all waiting events were searched.
+    SearchUnfinished {
+        searched: u64,
+        total: u64,
+    },
     TooManyRequests,
     TooManySignIns,
     StoreUnavailable,

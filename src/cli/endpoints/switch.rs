@@ -73,7 +73,11 @@ pub async fn enable(options: Enable) -> anyhow::Result<()> {
     }
     let (workspace, endpoint) = options.workspace.as_ref().zip(options.endpoint.as_ref()).context("no endpoint")?;
     let path = format!("{}/enable", endpoint_path(workspace, endpoint));
-    report(client.post(&path, &json!({"backlog": options.backlog})).await?, workspace, options.json)
+    let endpoint: Record = client.post(&path, &json!({"backlog": options.backlog})).await?;
+    if options.backlog == "discard" && endpoint.text("status") == "disabled" {
+        eprintln!("the backlog is still being discarded; the endpoint is enabled when that ends");
+    }
+    report(endpoint, workspace, options.json)
 }
 
 async fn enable_all(client: &Client, options: &Enable, since_ms: u64) -> anyhow::Result<()> {

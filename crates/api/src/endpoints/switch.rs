@@ -11,9 +11,11 @@ use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::hand_over::try_hand_over;
 use recadero_core::store::records::{StatusChange, Switch};
 use recadero_core::store::restore::{Restored, count_restorable, restore};
+use recadero_core::store::scans::Enabling;
 
 use super::Backlog;
 use crate::request::conditional::IfMatch;
+use crate::serve::admit::{begin_scan, scan_time_left};
 use crate::{Code, Problem, ProblemReason, Service, audit};
 
 /// How often a workspace may enable and disable endpoints. Each change sends notices, and disabling sends an e-mail
@@ -32,6 +34,8 @@ pub struct Enabled {
     pub left: u64,
     /// Dropped events that could not be restored because they are no longer stored.
     pub gone: u64,
+    /// Whether a discard is still running. The endpoint is enabled when it ends.
+    pub is_pending: bool,
 }
 
 impl Service {
@@ -73,8 +77,10 @@ impl Service {
             self.telemetry.emit(&TelemetryEvent::Restored { workspace, endpoint, count, left, gone });
             enabled = Enabled { restored: count, left, gone, ..enabled };
         }
-        let enable = Switch::Enable { discard: backlog == Backlog::Discard };
-        let switched = self.store.switch(workspace, endpoint, enable).await?.ok_or_else(Problem::no_endpoint)?;
+        let discard = backlog == Backlog::Discard;
+        let enabling = self.store.enable_within(workspace, endpoint, discard, scan_time_left()).await?;
+        let Enabling { switched, is_pending } = enabling.ok_or_else(Problem::no_endpoint)?;
+        enabled.is_pending = is_pending;
         enabled.discarded = switched.discarded;
         if switched.change == StatusChange::Status {
             self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
@@ -103,7 +109,13 @@ impl Service {
         }
         // This comes first because it also limits the searches, which read the backlog.
         self.limit_change_rate(workspace)?;
-        let Some(last_seq) = self.store.waiting_seq(workspace, endpoint, after).await? else {
+        let search = tokio::time::timeout(begin_scan(), self.store.waiting_seq(workspace, endpoint, after));
+        let too_far = |_| {
+            let detail =
+                format!("the time was over before {after} was found among the waiting events, so nothing was changed");
+            Problem::new(Code::TimedOut, detail)
+        };
+        let Some(last_seq) = search.await.map_err(too_far)?? else {
             let detail = format!(
                 "the event {after} does not wait for this endpoint, so nothing was changed; try again if it is still in \
                  RabbitMQ, name a later event if it was resent, or enable the endpoint without after if it is older than \
@@ -144,11 +156,11 @@ impl Service {
         let before = self.endpoint(workspace, endpoint).await?;
         match before.disabled {
             None => self.limit_change_rate(workspace)?,
-            Some(disabled) if matches!(disabled.reason, DisableReason::Manual | DisableReason::Unverified) => {
+            Some(disabled) if disabled.reason == DisableReason::Unverified => {
                 audit::describe_void();
                 return Ok(());
             }
-            // It no longer recovers automatically.
+            // It no longer recovers automatically, and stays disabled after a discard.
             Some(_) => {}
         }
         let switched =

@@ -11,9 +11,10 @@ use recadero_core::store::journal::as_resent;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::records::{Attempt, DroppedEvent};
 use recadero_core::store::replays::StoredCopy;
-use recadero_core::store::seek::Seek;
+use recadero_core::store::scans::Lookup;
 
 use crate::history::archived::merge_attempts;
+use crate::history::lookup::unfinished;
 use crate::{Problem, Service};
 
 /// The maximum number of attempts that are returned for one event.
@@ -31,7 +32,8 @@ pub struct EventRecord {
     pub located: Option<LocatedEvent>,
     /// Newest first.
     pub attempts: Vec<Attempt>,
-    /// Whether attempts may be missing, because the archive or a part of it cannot be read.
+    /// Whether attempts may be missing, because the archive or a part of it cannot be read, or the search of the
+    /// backlog did not finish.
     pub is_incomplete: bool,
 }
 
@@ -130,14 +132,17 @@ impl Service {
         id: &EventId,
     ) -> Result<Option<EventRecord>, Problem> {
         // The queue comes first: an event that leaves it meanwhile is then in the log.
-        let located = self.locate_event(workspace, endpoint, id).await?;
-        let mut is_incomplete = false;
+        let (located, stopped) = match self.look_up(workspace, endpoint, id).await? {
+            Lookup::Unfinished(progress) => (None, Some(progress)),
+            lookup => (lookup.found(), None),
+        };
+        let mut is_incomplete = stopped.is_some();
         let archived = match self.archive() {
             None => Default::default(),
             Some(archive) => match archive.event(workspace, endpoint, id).await {
                 Ok(archived) => archived,
                 // A waiting event must be within reach while the archive is not.
-                Err(_) if located.is_some() => {
+                Err(_) if located.is_some() || stopped.is_some() => {
                     is_incomplete = true;
                     Default::default()
                 }
@@ -159,7 +164,7 @@ impl Service {
         }
         let state = archived.state.or_else(|| stored.state());
         let Some(event_type) = archived.event_type.or(stored.type_and_time().map(|(event_type, _)| event_type)) else {
-            return Ok(None);
+            return stopped.map_or(Ok(None), |progress| Err(unfinished(progress)));
         };
         stored.attempts.truncate(ATTEMPTS_MAX);
         // The payload that the store keeps can be that of an earlier event with the id.
@@ -176,8 +181,7 @@ impl Service {
         let ArchivedEvent { event: Some(event), state: Some(_), is_incomplete: false, .. } = archived else {
             return Ok(false);
         };
-        let Some(reach) = self.archive_reach(workspace).await? else { return Ok(false) };
-        Ok(reach.since_ms <= event.at_ms && reach.gap.is_none_or(|gap| gap.until_ms < event.at_ms))
+        self.is_archived_since(workspace, event.at_ms).await
     }
 
     /// The event in the dropped list that has the id of a located one, if it was queued later. The store prefers a kept payload.
@@ -188,7 +192,7 @@ impl Service {
         located: Option<&LocatedEvent>,
     ) -> Result<Option<DroppedEvent>, Problem> {
         let Some(LocatedEvent { event, place: None }) = located else { return Ok(None) };
-        let listed = self.listed_drop(workspace, endpoint, &event.id).await?;
+        let listed = self.store.dropped_event(workspace, endpoint, &event.id).await?;
         Ok(listed.filter(|listed| {
             let first_seq = listed.event.original_seq.unwrap_or(listed.seq);
             match event.original_seq {
@@ -196,18 +200,6 @@ impl Service {
                 _ => event.at_ms < listed.event.at_ms,
             }
         }))
-    }
-
-    /// The event with this id in the dropped list.
-    async fn listed_drop(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        id: &EventId,
-    ) -> Result<Option<DroppedEvent>, Problem> {
-        let Some(last) = self.store.drops_of(workspace, endpoint, id).await?.pop() else { return Ok(None) };
-        let listed = self.store.dropped(workspace, endpoint, Seek::After(last.seq.saturating_sub(1)), 1).await?.pop();
-        Ok(listed.filter(|listed| listed.seq == last.seq))
     }
 
     /// Completes some attempts of an event, newest first, with what else the store has. The log lacks rows up to
@@ -220,7 +212,8 @@ impl Service {
         attempts: Vec<Attempt>,
         missing_until_ms: Option<u64>,
     ) -> Result<StoredRecords, Problem> {
-        let located = self.locate_event(workspace, endpoint, id).await?;
+        let located =
+            self.locate_numbered(workspace, endpoint, id, attempts.first().map_or(0, |last| last.seq)).await?;
         let mut records = StoredRecords { attempts, missing_until_ms, located, ..StoredRecords::default() };
         self.complete_records(workspace, endpoint, id, &mut records).await?;
         Ok(records)
@@ -236,7 +229,7 @@ impl Service {
     ) -> Result<(), Problem> {
         let mut listed = None;
         if records.located.is_some() {
-            listed = self.listed_drop(workspace, endpoint, id).await?;
+            listed = self.store.dropped_event(workspace, endpoint, id).await?;
             records.listed =
                 listed.as_ref().map(|it| StoredCopy::new(it.seq, &it.event, Some((it.reason, it.dropped_ms))));
         }

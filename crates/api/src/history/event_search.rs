@@ -15,6 +15,7 @@ use recadero_core::store::queued_event::QueuedEvent;
 
 use crate::access::auth::Proof;
 use crate::access::scopes::Scopes;
+use crate::history::lookup::unfinished;
 use crate::history::stored_events::{StoredEvent, StoredEvents, Wanted};
 use crate::{Code, Problem, Service};
 
@@ -154,6 +155,9 @@ impl Service {
         }
         let mut stored =
             self.stored_events(workspace, &Wanted { event: Some(id.clone()), ..Wanted::default() }).await?;
+        if stored.events.is_empty() && stored.unfinished.left > 0 {
+            return Err(unfinished(stored.unfinished));
+        }
         let Some(event) = stored.events.pop() else { return in_log.map(|_| None) };
         let is_incomplete = in_log.is_err() || stored.is_incomplete;
         let reach = SearchReach { is_incomplete, stored: Some(stored), ..SearchReach::default() };
@@ -176,7 +180,7 @@ impl Service {
         }
         let mut stored = self.stored_events(workspace, &wanted).await?;
         found.events.extend(stored.events.drain(..).map(FoundEvent::from).filter(|event| event.fits(&search.query)));
-        if !is_log_whole {
+        if !is_log_whole || stored.unfinished.left > 0 {
             reach.is_incomplete |= stored.is_incomplete;
             reach.stored = Some(stored);
         }

@@ -28,6 +28,7 @@ use self::queue_place::QueuePlaceView;
 use crate::access::scopes::Scopes;
 use crate::history::attempts::AttemptView;
 use crate::history::event_record::EventRecord;
+use crate::history::lookup::FRONT;
 use crate::request::path::{EndpointPath, EventPath};
 use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
 
@@ -68,7 +69,8 @@ pub struct EventView {
     settings_changed: bool,
     /// All attempts for the event in the log, newest first.
     attempts: Vec<AttemptView>,
-    /// Present and true if attempts may be missing, because the archive or one of its files cannot be read.
+    /// Present and true if attempts may be missing, because the archive or one of its files cannot be read, or if the
+    /// search of a long queue did not finish.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     incomplete: bool,
 }
@@ -221,18 +223,16 @@ impl Service {
         Ok(self.event_record(workspace, endpoint, event).await?.map(|record| (record.located, record.attempts)))
     }
 
-    /// Returns an event whose payload is kept, with its place in the queue if it waits.
-    pub async fn locate_event(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Option<LocatedEvent>, Problem> {
-        Ok(self.store.locate_event(workspace, endpoint, event).await?)
-    }
-
     /// Returns an event with its payload, or the error `not_found`.
     pub async fn payload(&self, at: &EventPath) -> Result<QueuedEvent, Problem> {
+        if let Some(located) = self.store.look_up(&at.workspace, &at.endpoint, &at.event, FRONT).await?.found() {
+            // The logs are only needed to choose between several payloads with the id.
+            let listed = self.store.dropped_event(&at.workspace, &at.endpoint, &at.event).await?;
+            let is_only = !self.has_archive() && listed.is_none_or(|listed| listed.event == located.event);
+            if is_only || located.place.is_some() {
+                return Ok(located.event);
+            }
+        }
         let record = self.event_record(&at.workspace, &at.endpoint, &at.event).await?;
         record.and_then(|record| record.located).map(|located| located.event).ok_or_else(Problem::no_event)
     }
@@ -258,7 +258,7 @@ impl Service {
     ) -> Result<(), Problem> {
         if !self.resend_stored(workspace, endpoint, &event).await? {
             // An event that is waiting or being delivered has a payload as well.
-            if self.store.payload(workspace, endpoint, &event).await?.is_some() {
+            if self.locate_event(workspace, endpoint, &event).await?.is_some() {
                 let detail = "the event is already waiting for delivery; wait for its attempts";
                 return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::EventWaiting));
             }
@@ -278,7 +278,7 @@ impl Service {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<bool, Problem> {
-        let located = self.locate_event(workspace, endpoint, event).await?;
+        let located = self.store.look_up(workspace, endpoint, event, FRONT).await?.found();
         let sources = match self.later_drop(workspace, endpoint, located.as_ref()).await? {
             Some(_) => [ResendFrom::Dropped, ResendFrom::Kept],
             None => [ResendFrom::Kept, ResendFrom::Dropped],

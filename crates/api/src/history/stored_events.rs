@@ -8,24 +8,25 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
-use futures_util::{StreamExt, TryStreamExt, future, stream};
+use futures_util::{StreamExt, stream};
 use recadero_core::attempts::batch::BatchId;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::records::{Attempt, Endpoint};
+use recadero_core::store::scans::{Lookup, Matches, Progress};
 
 use crate::history::event_record::StoredRecords;
+use crate::history::lookup::SHORT_SEARCH_EVENTS;
+use crate::serve::admit::{begin_scan, scan_time_left};
 use crate::{Problem, Service};
 
 /// The number of a workspace's endpoints that are searched, and of the reads at the same time.
 const ENDPOINTS_MAX: usize = 100;
 const CONCURRENT_READS: usize = 8;
 
-/// The number of waiting events whose contact is looked up, and the time after which no further one is. Each lookup reads
-/// the queue up to its event.
-const WAITING_EVENTS_MAX: usize = 500;
-const LOOKUP_TIME_MAX: Duration = Duration::from_secs(3);
+/// The time after which no queue is searched further for a contact. The rest is left for the id and the logs.
+const CONTACT_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// What a search looks for. An event is found if one of these is its own.
 #[derive(Default)]
@@ -60,8 +61,10 @@ pub struct StoredEvents {
     pub events: Vec<StoredEvent>,
     /// How many endpoints were searched and how many there are, if these differ.
     pub endpoints: Option<(usize, usize)>,
-    /// How many waiting events were not searched for the contact.
+    /// How many waiting events were not searched for the contact or for the id.
     pub waiting_left: u64,
+    /// The sum of the searches for the id that did not finish.
+    pub(crate) unfinished: Progress,
     /// The time before which some log lacks attempts, in Unix milliseconds.
     pub complete_since_ms: Option<u64>,
     /// Whether an endpoint could not be read.
@@ -70,6 +73,7 @@ pub struct StoredEvents {
 
 /// What an endpoint has of the wanted events.
 struct Records {
+    unfinished: Progress,
     events: HashMap<EventId, StoredRecords>,
     complete_since_ms: Option<u64>,
 }
@@ -87,11 +91,11 @@ impl Service {
             ..StoredEvents::default()
         };
         // The queues come first: an event that leaves one meanwhile is then in the log.
-        let mut contacts = Contacts { known: HashMap::new(), deadline: self.clock.monotonic() + LOOKUP_TIME_MAX };
+        let deadline = self.clock.monotonic() + CONTACT_TIME_MAX;
         let mut with_waiting = Vec::new();
         for (_, endpoint) in endpoints {
-            match self.waiting_of_contact(workspace, &endpoint, wanted, &mut contacts).await {
-                Ok((waiting, left)) => {
+            match self.waiting_of_contact(workspace, &endpoint, wanted, deadline).await {
+                Ok(Matches { events: waiting, left }) => {
                     found.waiting_left += left;
                     with_waiting.push((endpoint, waiting));
                 }
@@ -110,6 +114,8 @@ impl Service {
                 found.is_incomplete = true;
                 continue;
             };
+            found.unfinished.searched += records.unfinished.searched;
+            found.unfinished.left += records.unfinished.left;
             found.complete_since_ms = found.complete_since_ms.max(records.complete_since_ms);
             for (id, records) in records.events {
                 let Some((event_type, at_ms)) = records.type_and_time() else { continue };
@@ -119,6 +125,7 @@ impl Service {
                 event.deliveries.push((endpoint.clone(), records.state()));
             }
         }
+        found.waiting_left = found.waiting_left.max(found.unfinished.left);
         found.events = events.into_values().collect();
         found.events.sort_by_key(|event| Reverse((event.at_ms, event.id.clone())));
         Ok(found)
@@ -130,33 +137,16 @@ impl Service {
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
         wanted: &Wanted,
-        contacts: &mut Contacts,
-    ) -> Result<(Vec<PastEvent>, u64), Problem> {
-        if wanted.contact.is_none() || endpoint.backlog_events == 0 {
-            return Ok((Vec::new(), 0));
+        deadline: Duration,
+    ) -> Result<Matches, Problem> {
+        match wanted.contact {
+            Some(contact) if endpoint.backlog_events > 0 => {
+                let left = if endpoint.backlog_events > SHORT_SEARCH_EVENTS { begin_scan() } else { scan_time_left() };
+                let time_max = left.min(deadline.saturating_sub(self.clock.monotonic()));
+                Ok(self.store.waiting_of_contact(workspace, &endpoint.id, contact, time_max).await?)
+            }
+            _ => Ok(Matches::default()),
         }
-        let (mut waiting, mut after) = (Vec::new(), Some(0));
-        // Apart from the waiting events, the history is bounded.
-        while let Some(seq) = after.filter(|_| waiting.len() < WAITING_EVENTS_MAX) {
-            let part = self.store.history(workspace, &endpoint.id, seq, PAGE_ROWS_MAX).await?;
-            waiting.extend(part.events.into_iter().filter(|event| event.state == EventState::Waiting));
-            after = part.next;
-        }
-        let total = if after.is_some() { endpoint.backlog_events } else { waiting.len() as u64 };
-        let unknown = waiting.iter().map(|event| event.id.clone()).filter(|id| !contacts.known.contains_key(id));
-        let unknown: Vec<_> = unknown.take(WAITING_EVENTS_MAX - contacts.known.len()).collect();
-        let deadline = contacts.deadline;
-        let in_time = stream::iter(unknown).take_while(|_| future::ready(self.clock.monotonic() < deadline));
-        let look_up = async |id: EventId| {
-            let located = self.locate_event(workspace, &endpoint.id, &id).await?;
-            Ok::<_, Problem>((id, located.and_then(|located| located.event.contact)))
-        };
-        let looked_up: Vec<_> = in_time.map(look_up).buffered(CONCURRENT_READS).try_collect().await?;
-        contacts.known.extend(looked_up);
-        waiting.retain(|event| contacts.known.contains_key(&event.id));
-        let left = total.saturating_sub(waiting.len() as u64);
-        waiting.retain(|event| contacts.known[&event.id] == wanted.contact);
-        Ok((waiting, left))
     }
 
     /// Adds the dropped and the attempted events to those that are known to wait.
@@ -168,8 +158,13 @@ impl Service {
         waiting: Vec<PastEvent>,
     ) -> Result<Records, Problem> {
         let mut events: HashMap<EventId, StoredRecords> = HashMap::new();
+        let mut unfinished = Progress::default();
         if let Some(id) = &wanted.event {
-            events.entry(id.clone()).or_default().located = self.locate_event(workspace, &endpoint.id, id).await?;
+            let lookup = self.look_up(workspace, &endpoint.id, id).await?;
+            if let Lookup::Unfinished(progress) = lookup {
+                unfinished = progress;
+            }
+            events.entry(id.clone()).or_default().located = lookup.found();
         }
         if wanted.contact.is_some() && endpoint.dropped.events > 0 {
             for copy in self.stored_copies(workspace, &endpoint.id).await? {
@@ -209,13 +204,6 @@ impl Service {
                 self.complete_records(workspace, &endpoint.id, id, records).await?;
             }
         }
-        Ok(Records { events, complete_since_ms: log.missing_until_ms })
+        Ok(Records { unfinished, events, complete_since_ms: log.missing_until_ms })
     }
-}
-
-/// The contacts of waiting events. Several endpoints usually wait for the same events.
-struct Contacts {
-    known: HashMap<EventId, Option<ContactHash>>,
-    /// When lookups end, on the monotonic clock.
-    deadline: Duration,
 }

@@ -7,6 +7,7 @@
 //!
 //! Rejected: a permit from the first byte of a request on. A few hundred slow forms would take all of them.
 
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,8 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http_body_util::BodyExt;
-use recadero_core::keyed_permits::{Exhausted, KeyedPermits};
+use recadero_core::keyed_permits::{self, Exhausted, KeyedPermits};
+use tokio::time::Instant;
 
 use self::share::{Client, Permit, Shares};
 use crate::access::auth;
@@ -43,6 +45,30 @@ pub struct SessionCaller(pub Caller);
 /// The maximum number of requests of one client that are processed at the same time. Redis executes one command at a
 /// time, so a client with a command in its queue for each of its requests would delay every delivery by all of them.
 const CONCURRENT_REQUESTS_MAX: usize = 4;
+
+/// The time from the arrival of a request after which its scans stop, so that it can still say how far they have come.
+const SCAN_TIME_MAX: Duration = Duration::from_secs(13);
+
+/// A request that is being processed.
+struct Admitted {
+    arrived_at: Instant,
+    turn: Cell<Option<keyed_permits::Permit<Client>>>,
+}
+
+tokio::task_local! {
+    static ADMITTED: Admitted;
+}
+
+/// The time that the current request has left for scans.
+pub(crate) fn scan_time_left() -> Duration {
+    SCAN_TIME_MAX.saturating_sub(ADMITTED.try_with(|request| request.arrived_at.elapsed()).unwrap_or_default())
+}
+
+/// Lets the client's next request begin, because the store paces the rest of this one. Returns the time that is left for it.
+pub(crate) fn begin_scan() -> Duration {
+    drop(ADMITTED.try_with(|request| request.turn.take()));
+    scan_time_left()
+}
 
 /// The limits that requests are admitted by.
 pub struct Admission {
@@ -94,6 +120,7 @@ impl Admission {
     }
 
     async fn process(&self, client: Client, request: Request, next: Next) -> Result<Response, Problem> {
+        let arrived_at = Instant::now();
         // Without a token, the API's routes respond with 401 and read no body.
         let reads_body =
             !request.body().is_end_stream() && (!client.is_anonymous() || request.uri().path().starts_with("/console"));
@@ -108,8 +135,8 @@ impl Admission {
         // A test event waits for its receiver for seconds, and has a limit of its own.
         let is_test = request.uri().path().ends_with("/test");
         let turn = if is_test { None } else { Some(self.turns.acquire(client.clone()).await) };
-        let response = next.run(request).await;
-        drop((turn, permit, body_permit));
+        let response = ADMITTED.scope(Admitted { arrived_at, turn: Cell::new(turn) }, next.run(request)).await;
+        drop((permit, body_permit));
         // A small response goes into the connection's own buffer at once.
         let bytes = response.body().size_hint().lower();
         if bytes <= CHUNK_BYTES_MAX as u64 {

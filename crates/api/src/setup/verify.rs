@@ -25,6 +25,7 @@ use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::document::schemas;
+use crate::history::lookup::FRONT;
 use crate::library::Api;
 use crate::request::body::Body;
 use crate::request::path::EndpointPath;
@@ -243,7 +244,9 @@ impl Service {
         let id_header = evidence.headers.get(X_WEBHOOK_EVENT_ID).or(evidence.headers.get(WEBHOOK_ID));
         let event = id_header.and_then(|id| EventId::parse(id.to_str().ok()?));
         if let Some(event) = event {
-            evidence.sent_body = self.store.payload(workspace, id, &event).await?.map(|event| event.body);
+            // An event that was sent does not wait far from the front.
+            let located = self.store.look_up(workspace, id, &event, FRONT).await?.found();
+            evidence.sent_body = located.map(|located| located.event.body);
         }
         for other in self.store.endpoints(workspace).await?.iter().filter(|other| other.id != *id) {
             let secrets = other.config.secrets.iter().map(|secret| Secret::from_text(&secret.text));

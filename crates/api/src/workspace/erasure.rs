@@ -1,7 +1,7 @@
 //! Erases the data of a contact, and says how much that was.
 //!
-//! A request takes a limited number of steps, and its response says where the next one continues. Rejected: a task in the
-//! background, because the store would have to remember the contact until it ends.
+//! A request takes a limited number of steps and a limited time, and its response says where the next one continues.
+//! Rejected: a task in the background, because the store would have to remember the contact until it ends.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,6 +25,7 @@ use utoipa::ToSchema;
 
 use crate::request::page::Params;
 use crate::request::path::ContactPath;
+use crate::serve::admit::scan_time_left;
 use crate::{Code, Problem, Service, audit};
 
 /// The number of steps that a request may take. An endpoint with little data takes one.
@@ -167,7 +168,7 @@ impl Service {
             let started = from.as_ref().filter(|_| part == start);
             let mut next = Some(started.map(|from| from.position).unwrap_or_default());
             while let Some(position) = next {
-                if steps == steps_max {
+                if steps == steps_max || steps > 0 && scan_time_left().is_zero() {
                     next_cursor = Some(Cursor { endpoint: endpoint.id.clone(), spelling, position }.encode());
                     break 'endpoints;
                 }

@@ -55,12 +55,12 @@ pub fn name(event: &QueuedEvent) -> Option<String> {
     candidates.map(|text| one_line(&text, NAME_CHARS_MAX)).find(|text| !text.is_empty())
 }
 
-/// The names of the contacts of events that wait or were dropped.
+/// The names of the contacts of events that wait or were dropped, given with their numbers.
 pub async fn of_events(
     service: &Service,
     page: &Page,
     at: &EndpointPath,
-    events: Vec<EventId>,
+    events: Vec<(EventId, u64)>,
 ) -> Result<HashMap<EventId, String>, Problem> {
     let events = if page.may_read_payloads() { locate(service, at, events).await? } else { Vec::new() };
     Ok(events.into_iter().filter_map(|found| Some((found.event.id.clone(), name(&found.event)?))).collect())
@@ -104,10 +104,15 @@ pub async fn complete(
     Ok(())
 }
 
-async fn locate(service: &Service, at: &EndpointPath, events: Vec<EventId>) -> Result<Vec<LocatedEvent>, Problem> {
+async fn locate(
+    service: &Service,
+    at: &EndpointPath,
+    events: Vec<(EventId, u64)>,
+) -> Result<Vec<LocatedEvent>, Problem> {
     let deadline = service.clock.monotonic() + LOOKUP_TIME_MAX;
     let in_time = stream::iter(events).take_while(|_| future::ready(service.clock.monotonic() < deadline));
-    let find = async |event: EventId| service.locate_event(&at.workspace, &at.endpoint, &event).await;
+    let find =
+        async |(event, seq): (EventId, u64)| service.locate_numbered(&at.workspace, &at.endpoint, &event, seq).await;
     let found: Vec<_> = in_time.map(find).buffered(CONCURRENT_READS).try_collect().await?;
     Ok(found.into_iter().flatten().collect())
 }

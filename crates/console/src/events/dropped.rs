@@ -109,8 +109,13 @@ async fn list(
     };
     let links = list.links(texts, href);
     let retention = duration(service.policy.limits.dropped_retention);
-    let names =
-        contacts::of_events(&service, &page, &at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
+    let names = contacts::of_events(
+        &service,
+        &page,
+        &at,
+        list.rows.iter().map(|event| (event.id.clone(), event.seq)).collect(),
+    )
+    .await?;
     let list = DroppedEvents {
         views: Views::find(&service, texts, (&at, &tab.path), &endpoint, View::Dropped).await?,
         panel: Panel::new(texts, &tab.path, &params),

@@ -80,8 +80,13 @@ async fn queue(
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
-    let names =
-        contacts::of_events(&service, &page, &at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
+    let names = contacts::of_events(
+        &service,
+        &page,
+        &at,
+        list.rows.iter().map(|event| (event.id.clone(), event.seq)).collect(),
+    )
+    .await?;
     let row = |event: PastEvent| Row {
         contact: names.get(&event.id).cloned(),
         event_name: event_names::name(texts, &service.event_types, &event.event_type),

@@ -138,6 +138,9 @@ async fn enable(
         }
         enabled => enabled?,
     };
+    if enabled.is_pending {
+        return Ok(Flash::warning(page.texts.enable.still_discarding).redirect(&page, &back));
+    }
     let first = match before.disabled {
         // The endpoint is enabled even if its log cannot be read.
         Some(_) => await_first_event(&service, &at, &before).await.unwrap_or(FirstEvent::Pending),

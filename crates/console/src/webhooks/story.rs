@@ -294,8 +294,8 @@ async fn held_event(
     let failures = service.recent_failures(workspace, &endpoint.id, at_ms).await?;
     // Other lanes may have failed in the same millisecond, at an earlier attempt.
     let last = failures.into_iter().max_by_key(|failure| (failure.at_ms, failure.row.attempt));
-    let Some(event) = last.map(|failure| failure.row.event_id) else { return Ok(None) };
-    let located = service.locate_event(workspace, &endpoint.id, &event).await?;
+    let Some((event, seq)) = last.map(|failure| (failure.row.event_id, failure.seq)) else { return Ok(None) };
+    let located = service.locate_numbered(workspace, &endpoint.id, &event, seq).await?;
     Ok(located.and_then(|located| located.place).map(|_| event))
 }
 

@@ -1,5 +1,7 @@
 //! Changes that people make: workspaces, endpoints, tokens and resent events.
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 
 use super::hand_over::{HandoverRequest, HandoverStep};
@@ -7,6 +9,7 @@ use super::records::{
     AttemptRow, Config, PutResult, ResendFrom, ResendResult, StatusChange, Switch, Switched, Unblock, Workspace,
 };
 use super::restore::{RestoreRequest, RestoreStep};
+use super::scans::Enabling;
 use super::{Result, StoreError};
 use crate::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 
@@ -64,6 +67,23 @@ pub trait AdminStore: Send + Sync {
     /// - `discard` first drops all events that wait at the time of the call, including current ones, but not those with
     ///   a running lease.
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>>;
+
+    /// Like [`Self::enable`], but it returns after about `time_max`. A store that discards in steps then continues by itself,
+    /// even if this process ends, and reports the further drops.
+    ///
+    /// Until the last step, the endpoint stays disabled and makes no attempt. Other changes act as if they came after that
+    /// step: enabling discards no further events, nothing is restored or handed over, and disabling lasts.
+    #[doc(hidden)]
+    async fn enable_within(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        discard: bool,
+        _time_max: Duration,
+    ) -> Result<Option<Enabling>> {
+        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
+        Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
+    }
 
     /// Makes one step of putting dropped events back into the lanes of a disabled endpoint; see [`RestoreRequest`].
     /// Repeating a step restores no event twice.

@@ -89,6 +89,8 @@ pub struct Counted {
 pub struct ArchivedEvent {
     /// Its type, if the archive knows that it was routed to the endpoint.
     pub event_type: Option<EventType>,
+    /// The number that it got there.
+    pub seq: Option<u64>,
     /// What became of it, if that is known.
     pub state: Option<EventState>,
     /// The event as an [`ArchivedResend`](super::journal::ArchivedResend) needs it, if its payload is kept.

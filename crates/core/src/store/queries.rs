@@ -1,6 +1,7 @@
 //! What the API and the console show: workspaces, endpoints, the error quota, attempts and dropped events.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use async_trait::async_trait;
 
@@ -14,10 +15,11 @@ use super::queued_event::QueuedEvent;
 use super::records::AttemptRow;
 use super::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
 use super::retrying_lane::RetryingLane;
+use super::scans::{Lookup, Matches, Scope};
 use super::search::{Found, Search};
 use super::seek::Seek;
 use super::{Result, StoreError};
-use crate::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use crate::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
 use crate::reporting::loss::Loss;
 use crate::reporting::progress::Progress;
 use crate::routing::route::Routing;
@@ -226,6 +228,43 @@ pub trait QueryStore: Send + Sync {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>>;
+
+    /// Like [`Self::locate_event`], but it examines only a part of the backlog. The default examines all of it.
+    #[doc(hidden)]
+    async fn look_up(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        _scope: Scope,
+    ) -> Result<Lookup> {
+        self.locate_event(workspace, endpoint, event).await.map(Lookup::of)
+    }
+
+    /// Finds the oldest waiting events of a contact, until it has [enough](super::scans::CONTACT_EVENTS_MAX) or the time is
+    /// over. The default reaches none.
+    #[doc(hidden)]
+    async fn waiting_of_contact(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        _contact: ContactHash,
+        _time_max: Duration,
+    ) -> Result<Matches> {
+        let left = self.endpoint(workspace, endpoint).await?.map_or(0, |endpoint| endpoint.backlog_events);
+        Ok(Matches { events: Vec::new(), left })
+    }
+
+    /// Returns the event with an id from the dropped list. The default knows none.
+    #[doc(hidden)]
+    async fn dropped_event(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _event: &EventId,
+    ) -> Result<Option<DroppedEvent>> {
+        Ok(None)
+    }
 
     /// Returns the number of the event that [`locate_event`](Self::locate_event) finds, if it waits. An erased event that
     /// waits is found too. For a resent one, the result is the [first number](super::history::first_seq) of its id.

@@ -11,6 +11,7 @@ use recadero_core::store::records::{
     Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreRequest, RestoreStep};
+use recadero_core::store::scans::Enabling;
 use recadero_core::store::{AdminStore, Result};
 
 use super::MemoryStore;
@@ -180,6 +181,17 @@ impl AdminStore for MemoryStore {
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
         Ok(self.switch(workspace, endpoint, Switch::Disable).await?.is_some())
+    }
+
+    async fn enable_within(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        discard: bool,
+        _time_max: std::time::Duration,
+    ) -> Result<Option<Enabling>> {
+        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
+        Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
     }
 
     async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {

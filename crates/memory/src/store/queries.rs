@@ -2,11 +2,12 @@
 
 use std::cmp::Reverse;
 use std::ops::Range;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::quota::ErrorWindow;
 use recadero_core::clock::millis;
-use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
@@ -19,6 +20,7 @@ use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
 use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::scans::{CONTACT_EVENTS_MAX, Lookup, Matches, Scope};
 use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
@@ -190,13 +192,7 @@ impl QueryStore for MemoryStore {
     ) -> Result<History> {
         let state = self.lock();
         let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(History::default()) };
-        let waiting = endpoint.lanes.values().flat_map(Lane::events).map(|(seq, event)| PastEvent {
-            seq,
-            id: event.id.clone(),
-            event_type: event.event_type.clone(),
-            state: EventState::Waiting,
-            at_ms: event.at_ms,
-        });
+        let waiting = endpoint.lanes.values().flat_map(Lane::events).map(|(seq, event)| waiting_event(seq, event));
         let finished = endpoint.attempts_log.rows().into_iter().filter_map(PastEvent::of_attempt);
         let events = waiting.chain(finished).chain(endpoint.drops.iter().cloned()).collect();
         Ok(History::part(events, after, limit.min(PAGE_ROWS_MAX), endpoint.last_seq))
@@ -298,7 +294,50 @@ impl QueryStore for MemoryStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>> {
-        Ok(self.locate(workspace, endpoint, event, false).map(|(_, located)| located))
+        Ok(self.locate(workspace, endpoint, event, false, None).map(|(_, located)| located))
+    }
+
+    async fn look_up(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        scope: Scope,
+    ) -> Result<Lookup> {
+        let only_seq = match scope {
+            Scope::Number(seq) => Some(seq),
+            Scope::Within(_) => None,
+        };
+        Ok(Lookup::of(self.locate(workspace, endpoint, event, false, only_seq).map(|(_, located)| located)))
+    }
+
+    async fn waiting_of_contact(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        contact: ContactHash,
+        _time_max: Duration,
+    ) -> Result<Matches> {
+        let state = self.lock();
+        let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(Matches::default()) };
+        let waiting = endpoint.lanes.values().flat_map(Lane::events);
+        let mut of_contact = waiting.filter(|(_, event)| event.contact == Some(contact));
+        let oldest = of_contact.by_ref().take(CONTACT_EVENTS_MAX);
+        let mut events: Vec<_> = oldest.map(|(seq, event)| waiting_event(seq, event)).collect();
+        events.sort_by_key(|event| event.seq);
+        Ok(Matches { events, left: of_contact.count() as u64 })
+    }
+
+    async fn dropped_event(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<DroppedEvent>> {
+        let state = self.lock();
+        let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(None) };
+        let list = &endpoint.dropped_list;
+        Ok(list.drop_of(event).and_then(|drop| list.page(Seek::Before(drop.seq + 1), 1).pop()))
     }
 
     async fn waiting_seq(
@@ -307,7 +346,7 @@ impl QueryStore for MemoryStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<u64>> {
-        match self.locate(workspace, endpoint, event, true) {
+        match self.locate(workspace, endpoint, event, true, None) {
             Some((Some(_), located)) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
             located => Ok(located.and_then(|(seq, _)| seq)),
         }
@@ -354,6 +393,7 @@ impl MemoryStore {
         endpoint: &EndpointId,
         event: &EventId,
         finds_erased: bool,
+        only_seq: Option<u64>,
     ) -> Option<(Option<u64>, LocatedEvent)> {
         let state = self.lock();
         let endpoint = state.endpoint(workspace, endpoint)?;
@@ -369,7 +409,8 @@ impl MemoryStore {
             return Some((None, LocatedEvent { event: QueuedEvent::clone(event), place: None }));
         }
         let found = resent.or_else(|| waiting.iter().find(|(seq, lane, _)| is_current(*seq, lane)));
-        let found = found.or_else(|| waiting.iter().min_by_key(|(seq, ..)| *seq));
+        let in_scope = waiting.iter().filter(|(seq, ..)| only_seq.is_none_or(|only| only == *seq));
+        let found = found.or_else(|| in_scope.min_by_key(|(seq, ..)| *seq));
         found.map(|(seq, lane, event)| {
             (
                 Some(*seq),
@@ -384,5 +425,15 @@ impl MemoryStore {
                 },
             )
         })
+    }
+}
+
+fn waiting_event(seq: u64, event: &QueuedEvent) -> PastEvent {
+    PastEvent {
+        seq,
+        id: event.id.clone(),
+        event_type: event.event_type.clone(),
+        state: EventState::Waiting,
+        at_ms: event.at_ms,
     }
 }

@@ -12,6 +12,7 @@ if endpoint.is_enabled == 1 then
   disable(endpoint, 'manual')
 else
   result = call('HGET', endpoint.key, 'disabled_reason') == 'manual' and SWITCH_NOTHING or SWITCH_REASON
+  if discard_of(endpoint) and call('HDEL', endpoint.key, 'discard_enables') == 1 then result = SWITCH_REASON end
   -- It no longer recovers automatically.
   call('HSET', endpoint.key, 'disabled_reason', 'manual')
   schedule_recovery(endpoint, 'manual', now)

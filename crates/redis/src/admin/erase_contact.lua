@@ -5,36 +5,26 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include dropped old_rows all_lanes
+--@include dropped old_rows seek all_lanes
 --@constants ROW_BATCH_EVENTS
 local endpoint, contact, logged_contact = endpoints[1], args.contact, args.logged_contact
 local waiting, payloads, dropped, rows = 0, 0, 0, 0
--- A step examines about this many elements, and reads about this many bytes of events. Replacing an element in the middle of
--- a long list takes longer than reading it.
-local rest, BYTES_PER_STEP, REPLACEMENT_COST = 1000, 1048576, 10
-
--- Returns how many events of a list have a number up to `after`.
-local function count_until(list, count, after)
-  local low, high = 0, count
-  while low < high do
-    local middle = math.floor((low + high) / 2)
-    if seq_of(call('LINDEX', list, 2 * middle)) <= after then low = middle + 1 else high = middle end
-  end
-  return low
-end
+-- A step examines about this many elements. Replacing or deleting one takes longer than reading it.
+local rest, REPLACEMENT_COST, DELETION_COST = 1000, 10, 2
+-- A step in a longer list than this does twice as much, because it takes long to reach its position.
+local LONG_LIST = 100000
 
 local function erase_dropped(after)
-  local limit = rest
-  local ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '(' .. after, '+inf', 'WITHSCORES', 'LIMIT', 0, limit)
+  local ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '(' .. after, '+inf', 'WITHSCORES', 'LIMIT', 0, rest)
   for i = 1, #ids, 2 do
-    local event = read_metadata(metadata_of_dropped(call('HGET', endpoint.dropped, ids[i])))
-    if event.contact == contact then
+    local entry = call('HGET', endpoint.dropped, ids[i])
+    if string.find(entry, contact, 1, true) and read_metadata(metadata_of_dropped(entry)).contact == contact then
       delete_dropped(endpoint, ids[i])
-      dropped = dropped + 1
+      dropped, rest = dropped + 1, rest - DELETION_COST
     end
+    rest = rest - 1
+    if rest <= 0 then return ids[i + 1] end
   end
-  rest = rest - #ids / 2
-  return #ids == 2 * limit and ids[#ids] or nil
 end
 
 -- Replaces an event by a tombstone with the same number, times, type and id.
@@ -44,7 +34,6 @@ local function bury(list, position, event)
     make_metadata(event.seq, event.at_ms, 0, event.resent, ABSENT, event.event_type, event.id, ABSENT, NO_SHARED_BODY, '')
   call('LSET', list, 2 * position, tombstone)
   call('LSET', list, 2 * position + 1, '')
-  rest = rest - REPLACEMENT_COST
 end
 
 -- Makes sure that no worker sends erased events that it has read. A lane does not wait to retry one.
@@ -62,15 +51,17 @@ end
 -- Erases the events of a list of a lane. Returns the number of the last one that was examined if the step has to end.
 local function erase_from_list(lane, list, after)
   local count = math.floor(call('LLEN', list) / 2)
-  local first = count_until(list, count, after)
-  local bytes = math.max(1, lane.waiting_bytes / math.max(1, lane.waiting_events))
-  local limit = math.max(1, math.min(rest, math.floor(BYTES_PER_STEP / bytes)))
+  local first = seek(list, 0, count, after + 1)
+  local scale = count > LONG_LIST and 2 or 1
+  local limit = readable_events(lane, rest * scale)
   local elements = first < count and call('LRANGE', list, 2 * first, 2 * (first + limit) - 1) or {}
-  local waiting_before, is_head_erased, last_seq = waiting, false, nil
+  local waiting_before, is_head_erased, last = waiting, false, nil
   for i = 1, #elements, 2 do
-    local event, position = read_metadata(elements[i]), first + (i - 1) / 2
-    if event.contact == contact then
+    local event = string.find(elements[i], contact, 1, true) and read_metadata(elements[i])
+    if event and event.contact == contact then
+      local position = first + (i - 1) / 2
       bury(list, position, event)
+      rest = rest - math.max(REPLACEMENT_COST, seek_cost(position, count)) / scale
       if list == lane.queue and position >= lane.kept_events then
         waiting, lane.waiting_bytes = waiting + 1, math.max(0, lane.waiting_bytes - event.bytes)
         is_head_erased = is_head_erased or position == lane.kept_events
@@ -78,12 +69,12 @@ local function erase_from_list(lane, list, after)
         payloads = payloads + 1
       end
     end
-    rest, last_seq = rest - 1, event.seq
+    rest, last = rest - 1 / scale, elements[i]
     if rest <= 0 then break end
   end
   if waiting > waiting_before then interrupt(lane, is_head_erased) end
-  if #elements == 2 * limit then rest = 0 end
-  return rest <= 0 and last_seq or nil
+  rest = #elements == 2 * limit and 0 or math.ceil(rest)
+  return rest <= 0 and seq_of(last) or nil
 end
 
 -- The lanes are in the order of their generations. Events of newer generations have higher numbers.

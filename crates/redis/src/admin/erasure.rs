@@ -10,10 +10,11 @@ use recadero_core::store::journal::{Erased, Marked};
 use super::scripts::{EraseContact, ErasureReply};
 use crate::RedisStore;
 use crate::event::contact_text;
-use crate::generations::{Generations, OnLanes, retry_on_change};
+use crate::generations::{OnLanes, retry_on_change};
 use crate::journal::scripts::{MarkCode, MarkErased};
 use crate::json::to_json;
 use crate::reply::corrupt;
+use crate::scans::Scan;
 
 #[async_trait]
 impl ErasureStore for RedisStore {
@@ -32,7 +33,7 @@ impl ErasureStore for RedisStore {
                     return Ok(Some(ErasureStep::default()));
                 }
                 let mut frame = store.frame();
-                frame.add_named_lanes(workspace, endpoint, &generations.version, lanes_of(&generations, contact));
+                frame.add_named_lanes(workspace, endpoint, &generations.version, generations.lanes_of(contact));
                 let erase = EraseContact {
                     contact: contact_text(Some(contact)),
                     logged_contact: contact_text(Some(contact.keyed(contact_key))),
@@ -47,7 +48,7 @@ impl ErasureStore for RedisStore {
             })
             .await
         };
-        self.change(StoreOperation::EraseContact, self.partition(workspace), erase).await
+        self.change_step(workspace, Scan::Erasure, StoreOperation::EraseContact, erase).await
     }
 
     async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Marked> {
@@ -68,14 +69,6 @@ impl ErasureStore for RedisStore {
             MarkCode::Refused => Marked::Refused,
         })
     }
-}
-
-/// The lane that a contact has in each lane generation, also in those that have ended.
-fn lanes_of(generations: &Generations, ContactHash(hash): ContactHash) -> impl Iterator<Item = (u32, u16)> {
-    generations.current.iter().chain(&generations.ended).map(move |generation| {
-        let index = hash % u64::from(generation.lanes.max(1));
-        (generation.number, u16::try_from(index).expect("a remainder of a u16 fits into a u16"))
-    })
 }
 
 fn read_step(reply: &ErasureReply) -> Result<ErasureStep> {

@@ -10,6 +10,7 @@
 --@constants DROP_SEQ
 local endpoint, last_seq, limit = endpoints[1], args.last_seq, args.limit
 if endpoint.is_enabled == 1 then return handover_reply{result = HANDOVER_NOT_DISABLED} end
+if discard_of(endpoint) then return handover_reply{result = HANDOVER_NOT_DISABLED} end
 for _, lane in ipairs(endpoint.lanes) do
   if is_leased(lane) then return handover_reply{result = HANDOVER_LEASED} end
 end

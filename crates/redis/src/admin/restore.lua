@@ -6,10 +6,11 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped borrowing delivered release waiting lane_choice all_lanes
+--@include dropped borrowing delivered release waiting lane_choice discarding all_lanes
 --@constants RESTORE_STEP_BYTES
 local endpoint, limit, only_counts = endpoints[1], args.limit, args.only_counts
 if endpoint.is_enabled == 1 then return restore_reply{} end
+if discard_of(endpoint) then return restore_reply{} end
 local generations = generations_of(endpoint)
 local list, lanes_of, delivered = dropped_list(endpoint), lanes_by_generation(endpoint), {}
 for _, lane in ipairs(endpoint.lanes) do

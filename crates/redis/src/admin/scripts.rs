@@ -66,8 +66,10 @@ declare_scripts! {
         /// Whether the waiting events are dropped, and how many at most in this step.
         discards: bool,
         limit: usize,
-        /// `continue_until` of the previous step.
-        last_seq: Option<u64>,
+        /// The limit for events that the dropped list has no room for.
+        unlisted_max: usize,
+        /// Whether the step only continues a discard that has begun.
+        continues: bool,
     } -> OnLanes<EnableReply>;
 
     Disable = "disable" {} -> SwitchCode;
@@ -152,10 +154,10 @@ replies! {
     }
 
     struct EnableReply {
-        was_enabled: bool,
+        has_enabled: bool,
         dropped: u64,
-        /// The number of the last event to drop, if another step has to follow.
-        continue_until: Option<u64>,
+        /// About how many events are left to drop, if another step has to follow.
+        left: Option<u64>,
     }
 
     struct RestoreReply {

@@ -6,7 +6,7 @@
 //!
 //! An operation that waits for replicas borrows a connection for itself, because `WAIT` blocks its connection.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
@@ -39,6 +39,8 @@ pub struct ConnectionPool {
     shared: Arc<Shared>,
     /// A borrowed connection that is used in place of the shared ones.
     pinned: Option<Connection>,
+    /// Gets the microseconds that the server spends on the scripts of this clone.
+    meter: Option<Arc<AtomicU64>>,
 }
 
 /// A connection that one operation has for itself. It is closed unless it is given back.
@@ -111,7 +113,7 @@ impl ConnectionPool {
     pub fn new(connector: Connector) -> Self {
         let slots = std::array::from_fn(|_| Slot::default());
         let (next_slot, borrowers, spare) = (AtomicUsize::new(0), Semaphore::new(BORROWED_MAX), Default::default());
-        Self { shared: Arc::new(Shared { connector, slots, next_slot, borrowers, spare }), pinned: None }
+        Self { shared: Arc::new(Shared { connector, slots, next_slot, borrowers, spare }), pinned: None, meter: None }
     }
 
     /// Borrows a connection. Waits while all are borrowed.
@@ -136,7 +138,12 @@ impl ConnectionPool {
 
     /// A pool that sends everything over a borrowed connection.
     pub fn pinned_to(&self, borrowed: &Borrowed<'_>) -> Self {
-        Self { shared: self.shared.clone(), pinned: Some(borrowed.connection.clone()) }
+        Self { pinned: Some(borrowed.connection.clone()), ..self.clone() }
+    }
+
+    /// A pool that adds the time of its scripts to a meter, in microseconds.
+    pub fn metered_by(&self, meter: Arc<AtomicU64>) -> Self {
+        Self { meter: Some(meter), ..self.clone() }
     }
 
     /// Opens connections that are not shared.
@@ -155,6 +162,9 @@ impl ConnectionPool {
     }
 
     fn run_raw<'a>(&'a self, call: &'a RawCall) -> BoxFuture<'a, Result<Value>> {
+        if let Some(meter) = self.meter.as_deref() {
+            return self.with_connection(async move |connection| call.run_metered(connection, meter).await).boxed();
+        }
         self.with_connection(async move |connection| call.run(connection).await).boxed()
     }
 

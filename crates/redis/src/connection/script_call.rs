@@ -1,15 +1,23 @@
 //! A call of a Lua script.
 
 use std::marker::PhantomData;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use recadero_core::store::Result;
 use redis::{Cmd, ErrorKind, ServerErrorKind, Value};
 
 use super::client::Connection;
 use super::error::store_error;
+use crate::reply::{array_of, number};
 use crate::scripts::arguments::{Context, Inputs};
 use crate::scripts::replies::Reply;
 use crate::scripts::{Call, Script};
+
+/// Returns the server's time in microseconds. Unlike the command `TIME`, a script can have a key, which selects the node.
+const READ_TIME: &str = "#!lua flags=no-writes\nlocal time = redis.call('TIME') return time[1] * 1000000 + time[2]";
+
+/// The most that one call adds to a meter. A longer time comes from a pause of the server or a step of its clock.
+const METERED_US_MAX: u64 = 50_000;
 
 /// A script with its keys and arguments. `R` is its reply.
 pub struct ScriptCall<R> {
@@ -51,6 +59,23 @@ impl RawCall {
                 connection.send(&self.command("EVAL", &self.script.text)).await.map_err(store_error)
             }
             result => result.map_err(store_error),
+        }
+    }
+
+    /// Also adds the time that the server takes to a meter. The clock is read by commands before and behind the script, because
+    /// it stands still within a script from Redis 7.2 on.
+    pub async fn run_metered(&self, connection: &mut Connection, meter: &AtomicU64) -> Result<Value> {
+        let mut time = redis::cmd("EVAL");
+        time.arg(READ_TIME).arg(1).arg(self.inputs.keys.first());
+        let mut commands = redis::pipe();
+        commands.add_command(time.clone()).add_command(self.command("EVALSHA", &self.script.hash)).add_command(time);
+        match connection.send_all(&commands).await {
+            Err(error) if error.kind() == ErrorKind::Server(ServerErrorKind::NoScript) => self.run(connection).await,
+            replies => {
+                let [before, reply, after] = array_of(Value::Array(replies.map_err(store_error)?))?;
+                meter.fetch_add(number(after)?.saturating_sub(number(before)?).min(METERED_US_MAX), Ordering::Relaxed);
+                Ok(reply)
+            }
         }
     }
 

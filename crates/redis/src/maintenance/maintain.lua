@@ -8,6 +8,7 @@
 --@keys lane queue kept
 --@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types clock_steps
 --@include backlog_warnings readings
+--@include discarding
 --@records ended_generation certificate
 --@constants DROP_WARNING_INTERVAL_MS ROW_ENDED_MS DROP_DROPPED_MS
 local rest = args.limit
@@ -19,6 +20,9 @@ clock.may_expire = not clock.is_suspended and now <= (args.trusted_until_ms or n
 
 -- A log that has just lost rows keeps the next ones for this part of its maximum age, so that not each row takes a visit.
 local ROWS_OVERDUE_PART = 0.01
+
+-- A discard without a step for this long has lost its process.
+local DISCARD_STALLED_MS = 5000
 
 -- The endpoint needs a visit at this time, or earlier.
 local function plan(endpoint, at_ms) endpoint.visit_ms = math.min(endpoint.visit_ms or at_ms, at_ms) end
@@ -231,7 +235,7 @@ local function maintain(endpoint)
     endpoint.expired_events = drop_oldest(endpoint, rest, 'backlog_age', true, is_expired, may_head_expire)
     rest = rest - endpoint.expired_events
   else
-    call('DEL', endpoint.resent)
+    call('UNLINK', endpoint.resent)
   end
   repair_lanes(endpoint)
   if clock.may_expire then
@@ -261,7 +265,10 @@ local function maintain(endpoint)
   plan_for_events(endpoint)
   if not clock.may_expire then plan(endpoint, clock.suspended_until_ms) end
   if rest == 0 or paced or endpoint.has_new_oldest then plan(endpoint, now) end
+  local discard = discard_of(endpoint)
+  if discard then plan(endpoint, now) end
   return visited_reply{
+    has_stalled_discard = discard and math.abs(now - discard.step_ms) >= DISCARD_STALLED_MS,
     oldest_ms = oldest_ms, may_send = may_send(endpoint), evictable_bytes = evictable, is_paced = paced, is_warned = is_warned,
     overflowed = take_overflowed(endpoint),
     footprint = footprint_of(endpoint), is_entitled = is_entitled(endpoint.workspace),

@@ -7,6 +7,8 @@
 --@keys lane queue kept
 --@include queue dropped_list
 local endpoint, rest = endpoints[1], args.limit
+-- Another process may have finished the purge, and the id may be in use again.
+if exists(endpoint) then return purge_reply{} end
 endpoint.shares_bodies = args.shares_bodies and 1 or 0
 
 -- Releases the bodies of a list's events, as many as the maximum allows.

@@ -143,6 +143,7 @@ replies! {
     }
 
     struct VisitedReply {
+        has_stalled_discard: bool,
         /// When its oldest event was received, or 0.
         oldest_ms: u64,
         may_send: bool,

@@ -14,14 +14,16 @@ use recadero_core::store::lease::LEASE_MARGIN;
 use recadero_core::store::maintenance::MaintenanceStep;
 use recadero_core::store::{Result, StoreError};
 
+use super::EndpointPath as Path;
 use super::scripts::{LongestWaits, Maintain, VisitReply};
-use super::{EVENTS_PER_STEP, EndpointPath as Path};
 use crate::RedisStore;
 use crate::generations::Generations;
 use crate::scripts::replies::Caught;
 
 /// The maximum number of steps in one visit to endpoints. The next pass continues.
-pub(super) const MAINTAIN_STEPS_MAX: usize = 16;
+pub(super) const MAINTAIN_STEPS_MAX: usize = 80;
+/// The maximum number of events and rows that expire in one step.
+const EXPIRED_PER_STEP: usize = 200;
 /// A call ends with the endpoint that brings it to this many lanes.
 const LANES_PER_CALL: usize = 16;
 /// With more endpoints, a pause follows each call. Fewer take only a few milliseconds.
@@ -131,7 +133,7 @@ impl RedisStore {
         let lease_ms = millis(self.policy.longest_timeout() + LEASE_MARGIN);
         let wait_limits = LongestWaits { retry_ms, enabled_ms, disabled_ms, lease_ms };
         let call =
-            self.frame_call(&frame.sorted(), &Maintain { limit: EVENTS_PER_STEP, trusted_until_ms, wait_limits });
+            self.frame_call(&frame.sorted(), &Maintain { limit: EXPIRED_PER_STEP, trusted_until_ms, wait_limits });
         let mut last = MaintenanceStep::default();
         for _ in 0..MAINTAIN_STEPS_MAX {
             let reply = self.connections.run(&call).await?;
@@ -153,6 +155,9 @@ impl RedisStore {
                         continue;
                     }
                 };
+                if state.has_stalled_discard {
+                    self.finish_discard(workspace, endpoint);
+                }
                 let may_send = state.may_send;
                 if state.is_entitled {
                     step.served_workspaces.insert(workspace.clone());

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries drops
 --@keys lane queue
---@include queue old_rows all_lanes
+--@include seek old_rows all_lanes
 --@constants ROW_SEQ DROP_SEQ
 local ELEMENTS_PER_STEP = 100
 local endpoint, after, limit = endpoints[1], args.after, args.limit
@@ -16,15 +16,7 @@ local found = 0
 local function find_waiting()
   local waiting = {}
   for _, lane in ipairs(endpoint.lanes) do
-    local low, high = 0, lane.waiting_events
-    while low < high do
-      local middle = math.floor((low + high) / 2)
-      local metadata = waiting_metadata(lane, middle)
-      if metadata and seq_of(metadata) <= after then low = middle + 1 else high = middle end
-    end
-    for index = low, lane.waiting_events - 1 do
-      local metadata = waiting_metadata(lane, index)
-      if not metadata then break end
+    for metadata in waiting_from(lane, first_from(lane, after + 1), math.ceil(limit / #lanes) + 1) do
       waiting[#waiting + 1] = metadata
       if seq_of(metadata) > after + limit then break end
       found = found + 1

@@ -1,5 +1,5 @@
--- Finds the payload of an event, and its place in the queue. The waiting events are searched in several calls, in the order
--- of their numbers.
+-- Finds the payload of an event, and its place in the queue. Of the backlog it examines only the oldest events, or the one
+-- with a given number. `search_lane.lua` searches the rest.
 --
 --@flags no-writes
 --@keys partition key bodies
@@ -11,7 +11,7 @@
 -- are many.
 local EVENTS_PER_CALL = math.min(1000, math.max(128, 16 * #lanes))
 local BYTES_PER_CALL = 1024 * EVENTS_PER_CALL
-local endpoint, id, from = endpoints[1], args.event, args.from
+local endpoint, id = endpoints[1], args.event
 if not exists(endpoint) then return located_reply{} end
 
 local function can_be_found(event) return args.finds_erased or not is_erased(event) end
@@ -45,47 +45,53 @@ local function find_outside_backlog()
   end
 end
 
--- Returns the lowest number of a waiting event from `seq` on, or nil.
-local function lowest_from(seq)
-  local lowest
-  for _, lane in ipairs(endpoint.lanes) do
-    local _, found = first_from(lane, seq)
-    if found and (not lowest or found < lowest) then lowest = found end
-  end
-  return lowest
+local function is_wanted(metadata)
+  local event = string.find(metadata, id, 1, true) and read_metadata(metadata)
+  return event and event.id == id and can_be_found(event)
 end
 
--- Searches a part of the backlog. Returns metadata, body and place, or nil and the number at which the next part begins.
-local function find_in_backlog()
-  local first_seq = lowest_from(from)
-  if not first_seq then return nil end
-  local events, bytes = sum_backlog(endpoint.lanes)
-  local count = math.min(EVENTS_PER_CALL, math.floor(BYTES_PER_CALL * events / math.max(bytes, 1)))
-  local end_seq = first_seq + math.max(1, count)
-  local found_lane, position, lowest
+local function find_by_number()
   for _, lane in ipairs(endpoint.lanes) do
-    local first, last = first_from(lane, first_seq), first_from(lane, end_seq) - 1
-    local start = 2 * (lane.kept_events + first)
-    local elements = first <= last and call('LRANGE', lane.queue, start, 2 * (lane.kept_events + last) + 1) or {}
-    for i = 1, #elements, 2 do
-      local event = string.find(elements[i], id, 1, true) and read_metadata(elements[i])
-      if event and event.id == id and can_be_found(event) and (not lowest or event.seq < lowest) then
-        found_lane, position, lowest = lane, first + (i - 1) / 2, event.seq
-      end
+    local position, seq = first_from(lane, args.seq)
+    if seq == args.seq then
+      local metadata, body, place = found_at(lane, position)
+      if is_wanted(metadata) then return metadata, body, place end
     end
   end
-  if found_lane then return found_at(found_lane, position) end
-  return nil, lowest_from(end_seq)
 end
 
-local metadata, body, place, continue_at
-if from == 0 then metadata, body, place = find_outside_backlog() end
-if not metadata then
-  metadata, body, place = find_in_backlog()
-  if not metadata then continue_at = body end
+local rests, searched = {}, 0
+
+-- Searches the events with the lowest numbers, and notes the rest of each lane.
+local function find_in_front()
+  local first_seq = math.huge
+  for _, lane in ipairs(endpoint.lanes) do
+    local _, seq = first_from(lane, 0)
+    first_seq = math.min(first_seq, seq or first_seq)
+  end
+  local events, bytes = sum_backlog(endpoint.lanes)
+  local count = math.max(1, math.min(EVENTS_PER_CALL, math.floor(BYTES_PER_CALL * events / math.max(bytes, 1))))
+  local end_seq = events > count and first_seq + count or math.huge
+  local found_lane, found_position
+  for _, lane in ipairs(endpoint.lanes) do
+    local position = 0
+    for metadata in waiting_from(lane, 0, math.ceil(count / #lanes) + 1) do
+      local seq = seq_of(metadata)
+      if seq >= end_seq then
+        rests[#rests + 1] = rest_reply{lane = lane_name(lane), from = seq, events = lane.waiting_events - position}
+        break
+      end
+      if is_wanted(metadata) then found_lane, found_position, end_seq = lane, position, seq end
+      position = position + 1
+    end
+    searched = searched + position
+  end
+  if found_lane then return found_at(found_lane, found_position) end
 end
--- An event may have left its lane since the first call.
-if not metadata and not continue_at and from > 0 then metadata, body, place = find_outside_backlog() end
-if not metadata then return located_reply{continue_at = continue_at} end
+
+local find_in_backlog = args.seq and find_by_number or find_in_front
+local metadata, body, place = find_outside_backlog()
+if not metadata then metadata, body, place = find_in_backlog() end
+if not metadata then return located_reply{rests = rests, searched = searched} end
 local shared_body = shared_body_of(endpoint.workspace.partition, metadata)
 return located_reply{event = event_reply{metadata = metadata, body = body, shared_body = shared_body}, place = place}

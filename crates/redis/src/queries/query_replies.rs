@@ -148,9 +148,7 @@ pub(crate) fn read_past_events(rows: &LogRows<'_>, reply: &HistoryReply) -> Resu
     let event_types = packed_summary::event_types(event_types);
     let mut events = Vec::new();
     for metadata in waiting {
-        let StoredEvent { seq, event, .. } = StoredEvent::decode(metadata, Vec::new())?;
-        let QueuedEvent { id, event_type, at_ms, .. } = event;
-        events.push(Some(PastEvent { seq, id, event_type, state: EventState::Waiting, at_ms }));
+        events.push(Some(read_waiting(metadata)?));
     }
     let recent = recent.iter().map(|row| rows.decode(0, row));
     let summaries = summaries.iter().map(|row| Ok(read_old_row(rows, row, &event_types)?.1));
@@ -162,6 +160,13 @@ pub(crate) fn read_past_events(rows: &LogRows<'_>, reply: &HistoryReply) -> Resu
     }
     events.extend(read_drops(drops)?);
     Ok(events)
+}
+
+/// Reads the metadata of a waiting event.
+pub(crate) fn read_waiting(metadata: &[u8]) -> Result<PastEvent> {
+    let StoredEvent { seq, event, .. } = StoredEvent::decode(metadata, Vec::new())?;
+    let QueuedEvent { id, event_type, at_ms, .. } = event;
+    Ok(PastEvent { seq, id, event_type, state: EventState::Waiting, at_ms })
 }
 
 /// Reads records `drop`. Those with an unknown reason are `None`.

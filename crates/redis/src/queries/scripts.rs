@@ -29,10 +29,9 @@ declare_scripts! {
         limit: usize,
     } -> OnLanes<HistoryReply>;
 
-    /// Returns the numbers of the events that wait, in order.
     ReadWaitingAmong = "waiting_among" {
         numbers: Vec<u64>,
-    } -> OnLanes<Vec<u64>>;
+    } -> OnLanes<WaitingReply>;
 
     /// Returns records `drop`, in any order. One can be there twice.
     ReadDropsOf = "drops_of" {
@@ -68,11 +67,26 @@ declare_scripts! {
 
     LocateEvent = "locate_event" {
         event: String,
-        /// `continue_at` of the previous call, or 0.
-        from: u64,
+        /// The number of the only event of the backlog to examine.
+        seq: Option<u64>,
         /// Whether it also finds a waiting event that was erased.
         finds_erased: bool,
     } -> LocatedReply;
+
+    SearchLane = "search_lane" {
+        /// The id of an event, or a contact as in the metadata.
+        value: String,
+        is_contact: bool,
+        finds_erased: bool,
+        /// The lowest number to examine, and how many events at most.
+        from: u64,
+        limit: usize,
+        found_max: usize,
+    } -> SearchReply;
+
+    ReadDroppedEvent = "dropped_event" {
+        event: String,
+    } -> Option<DroppedReply>;
 }
 
 arguments! {
@@ -189,8 +203,31 @@ replies! {
         event: Option<EventReply>,
         /// `None` if the event does not wait.
         place: Option<PlaceReply>,
-        /// The number at which the search goes on, if it has not ended.
-        continue_at: Option<u64>,
+        /// If it was not found, what is left to search, and how many events were searched.
+        rests: Vec<RestReply>,
+        searched: u64,
+    }
+
+    /// The events of a lane that a search has not reached.
+    struct RestReply {
+        lane: LaneId,
+        /// None of them has a lower number.
+        from: u64,
+        events: u64,
+    }
+
+    struct SearchReply {
+        /// The metadata of the events.
+        found: Vec<Vec<u8>>,
+        searched: u64,
+        rest: Option<RestReply>,
+    }
+
+    struct WaitingReply {
+        /// The numbers of the events that wait, in order.
+        numbers: Vec<u64>,
+        /// How many of the given numbers were examined. At least one.
+        examined: usize,
     }
 
     /// The fields of `QueuePlace`.

@@ -1,23 +1,37 @@
--- Finds out which of some ascending numbers belong to waiting events. It reads no log.
+-- Finds out which of some ascending numbers belong to waiting events. One bounded step.
 --
 --@flags no-writes
 --@keys partition key
 --@keys workspace key
---@keys endpoint key resent
+--@keys endpoint key
 --@keys lane queue
---@include waiting all_lanes
-local waiting = {}
-for _, lane in ipairs(endpoints[1].lanes) do
-  local position, next_seq = first_from(lane, 0)
-  for _, seq in ipairs(args.numbers) do
-    if next_seq and next_seq < seq then position, next_seq = first_from(lane, seq) end
-    if not next_seq then break end
-    if next_seq == seq then
-      waiting[#waiting + 1], position = seq, position + 1
-      local following = waiting_metadata(lane, position)
-      next_seq = following and seq_of(following)
+--@include seek all_lanes
+-- A number that is at most `NEAR` ahead is reached by reading on.
+local COST_PER_STEP, NEAR = 3000, 64
+
+-- Advances a lane to its first event with this number or a higher one. Returns the number of that event.
+local function next_from(lane, seq)
+  if not lane.read_next or lane.next_seq and seq - lane.next_seq > NEAR then
+    local position
+    position, lane.next_seq = first_from(lane, seq)
+    lane.read_next = waiting_from(lane, position + 1, math.ceil(NEAR / #lanes))
+  end
+  while lane.next_seq and lane.next_seq < seq do
+    local metadata = lane.read_next()
+    lane.next_seq = metadata and seq_of(metadata)
+  end
+  return lane.next_seq
+end
+
+local waiting, examined = {}, 0
+for i, seq in ipairs(args.numbers) do
+  for _, lane in ipairs(lanes) do
+    if next_from(lane, seq) == seq then
+      waiting[#waiting + 1] = seq
+      break
     end
   end
+  examined = i
+  if seeking.cost >= COST_PER_STEP then break end
 end
-table.sort(waiting)
-return waiting
+return waiting_reply{numbers = waiting, examined = examined}

@@ -8,8 +8,9 @@
 --@include kept all_lanes
 local endpoint, after, limit = endpoints[1], args.after, args.limit
 local dropped, kept = {}, {}
-for i, id in ipairs(call('ZRANGEBYSCORE', endpoint.dropped_by_number, '(' .. after, '+inf', 'LIMIT', 0, limit)) do
-  dropped[i] = call('HGET', endpoint.dropped, id)
+local ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '(' .. after, '+inf', 'LIMIT', 0, limit)
+for first, last in chunks(1, #ids) do
+  for i, entry in ipairs(call('HMGET', endpoint.dropped, unpack(ids, first, last))) do dropped[first + i - 1] = entry end
 end
 for _, lane in ipairs(endpoint.lanes) do
   local age = 0

@@ -38,6 +38,10 @@ texts! {
             en: format!("Without {}.", count(dropped, "dropped event", "dropped events")),
             es: format!("No incluye lo descartado: {}.", Es.events(dropped)),
         }
+        still_discarding {
+            en: "The waiting events are being discarded. The webhook is enabled as soon as that is done.",
+            es: "Se están descartando los eventos en espera. El webhook se habilitará en cuanto termine el proceso.",
+        }
         only_new { en: "Only new events", es: "Solo los eventos nuevos" }
         /// The number of waiting events, and how long dropped events are kept.
         discard_hint(waiting: u64, retention: &str) {

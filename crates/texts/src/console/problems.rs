@@ -49,6 +49,12 @@ texts! {
                     en: "The request took too long. Try again.",
                     es: "La solicitud ha tardado demasiado. Inténtalo de nuevo.",
                 }
+                ProblemReason::SearchUnfinished { searched, total } => {
+                    en: format!("Only the oldest {searched} of {total} waiting events could be searched in time. \
+                                 The event may be among the others."),
+                    es: format!("Solo dio tiempo a buscar en los {searched} eventos más antiguos de los {total} en espera. \
+                                 El evento puede estar entre los demás."),
+                }
                 ProblemReason::TooManyRequests => {
                     en: "Too many requests. Try again in a moment.",
                     es: "Demasiadas solicitudes. Inténtalo de nuevo en unos instantes.",

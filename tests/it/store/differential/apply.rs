@@ -26,6 +26,7 @@ use recadero_core::memory_pressure::report::Footprint;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::routing::route::Routing;
+use recadero_core::store::scans::Scope;
 
 use super::generate::Generator;
 use super::journal::{JournalOp, Parts};
@@ -345,9 +346,11 @@ impl Subject {
             }
             Op::EraseContact(workspace, endpoint, contact) => {
                 {
+                    let waiting =
+                        store.waiting_of_contact(workspace, endpoint, *contact, std::time::Duration::MAX).await;
                     let erased = erase_contact(store, workspace, endpoint, *contact).await;
                     // Redis has a few more payloads than the limit, which nothing shows.
-                    text(ErasedData { payloads: 0, ..erased })
+                    format!("{} {}", text(ErasedData { payloads: 0, ..erased }), text(waiting))
                 }
             }
             Op::RecordTest(workspace, endpoint, row) => text(store.record_test(workspace, endpoint, row).await),
@@ -434,6 +437,9 @@ impl Subject {
                 parts.push(text(store.waiting_copies(workspace, &endpoint, &ids).await));
                 for event in events.step_by(3) {
                     parts.push(text(store.drops_of(workspace, &endpoint, &event.id).await));
+                    parts.push(text(store.dropped_event(workspace, &endpoint, &event.id).await));
+                    let scope = Scope::Number(event.seq + event.seq % 2);
+                    parts.push(text(store.look_up(workspace, &endpoint, &event.id, scope).await));
                 }
                 parts.push(text(history));
                 parts.push(text(store.history(workspace, &endpoint, 10, 3).await));

@@ -49,7 +49,7 @@ const BUGS: &[Bug] = &[
     (2, "call('DEL', endpoint.drops)", "later_drops = {}"),
     (2, "DROP_SEQ)) > last_seq then", "DROP_SEQ)) > endpoint.last_seq then"),
     // enable and disable
-    (61, "enable_reply{was_enabled = true}", "enable_reply{}"),
+    (61, "dropped = dropped, has_enabled = true}", "dropped = dropped}"),
     (61, "== 'manual' and SWITCH_NOTHING or SWITCH_REASON", "and SWITCH_NOTHING"),
     // restore
     (61, "if is_leased(lane) and not only_counts then", "if false then"),
@@ -324,7 +324,7 @@ const JOURNAL_BUGS: &[Bug] = &[
     (400, "if is_in_dropped_list(archived) then", "if true then"),
     (400, "RECEIVED_PREFIX .. decimal(received_ms)", "RECEIVED_PREFIX .. now_text"),
     (400, "if lane.endpoint.is_enabled == 0 then return 'held' end", ""),
-    (400, "if next_seq and next_seq < seq then", "if false then"),
+    (400, "if next_from(lane, seq) == seq then", "if next_from(lane, seq) then"),
     (400, " and read_drop(drop).id == id then", " and false then"),
     (400, "if policy.keeps_original_seq == 1 and", "if false and"),
     (400, "policy.archives == 1 and has_texts == 1", "policy.archives == 1 and lane_count > 0"),

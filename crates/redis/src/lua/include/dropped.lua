@@ -94,6 +94,11 @@ local function remove_event(lane, is_head)
   return event, dropped
 end
 
+local function journal_drop(endpoint, drop)
+  if policy.records_copies == 1 then drop = drop .. ' ' .. RECORDS_COPIES_MARK end
+  if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end
+end
+
 -- Drops the head of a lane, or the first event behind its followers. `keep` adds it to the dropped list.
 local function drop_event(lane, is_head, reason, keep)
   local endpoint, event, dropped = lane.endpoint, remove_event(lane, is_head)
@@ -104,8 +109,7 @@ local function drop_event(lane, is_head, reason, keep)
   end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
   if call('RPUSH', endpoint.drops, drop) > policy.log_events then call('LPOP', endpoint.drops) end
-  if policy.records_copies == 1 then drop = drop .. ' ' .. RECORDS_COPIES_MARK end
-  if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end
+  journal_drop(endpoint, drop)
   if keep and not is_erased(event) then
     add_dropped(endpoint, event, dropped[1], dropped[2], reason)
   else

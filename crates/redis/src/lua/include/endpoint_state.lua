@@ -2,7 +2,7 @@
 --
 -- The sorted set `failures` has a record `failure` for each, by the time at which the attempt ended.
 -- The set belongs to the workspace or the endpoint, as the operator has configured.
---@include outbox health endpoint_counts
+--@include outbox health endpoint_counts discarding
 --@constants RECOVERY_MS_MAX FAILURE_ENDPOINT
 
 -- Returns the endpoint or workspace that the quota applies to.
@@ -32,6 +32,7 @@ local function schedule_recovery(endpoint, reason, disabled_ms)
   local wait_ms = waits[math.min(health.failed_recoveries + 1, #waits)]
   local may_recover = health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')
   local probes = may_recover and wait_ms and now + wait_ms <= disabled_ms + RECOVERY_MS_MAX
+  if probes and discard_of(endpoint) then probes = false end
   if not probes or health.failed_recoveries == 0 then health.prober = '' end
   health.is_probing, health.not_before_ms = probes and 1 or 0, probes and now + wait_ms or 0
   save_health(endpoint)

@@ -1,5 +1,5 @@
 -- Records the classes of outcomes that are failures, or concern a disabled endpoint. See `commit`.
---@include successes outage dropped error_quota audit subscription
+--@include discarding successes outage dropped error_quota audit subscription
 --@records verdict
 --@constants DISABLED_EXHAUSTED
 
@@ -66,6 +66,8 @@ end
 local function record_recovery(lane, request)
   local endpoint = lane.endpoint
   finish_delivered(lane, request)
+  -- The attempt began before the discard, whose events must not follow it.
+  if discard_of(endpoint) then return {} end
   enable(endpoint, 'recovered')
   audit_automatic(endpoint, 'recovery', 'endpoint_enabled')
   release_lanes(endpoint, true)

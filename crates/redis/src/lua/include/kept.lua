@@ -31,6 +31,7 @@ local function find_kept(endpoint, id)
   local metadata, body, highest = nil, nil, 0
   for _, lane in ipairs(endpoint.lanes) do
     visit_kept(lane, function(found, found_body)
+      if not string.find(found, id, 1, true) then return false end
       local event = read_metadata(found)
       if event.id ~= id or is_erased(event) then return false end
       if event.seq > highest then metadata, body, highest = found, found_body, event.seq end

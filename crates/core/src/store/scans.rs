@@ -1,0 +1,67 @@
+//! Operations that go through a backlog. A store may pace them, so each has a time limit and says how far it has come.
+
+use std::time::Duration;
+
+use super::history::PastEvent;
+use super::queue_place::LocatedEvent;
+use super::records::Switched;
+
+/// A search for a contact ends when it has found this many waiting events.
+pub const CONTACT_EVENTS_MAX: usize = 500;
+
+/// Which waiting events a lookup examines, besides the current and the resent ones.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Scope {
+    /// The one with this number.
+    Number(u64),
+    /// The oldest ones, and as many more as this time allows.
+    Within(Duration),
+}
+
+/// The result of a lookup.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Lookup {
+    Found(Box<LocatedEvent>),
+    Absent,
+    /// The time was over first.
+    Unfinished(Progress),
+}
+
+impl Lookup {
+    /// The result of a lookup that has finished.
+    pub fn of(located: Option<LocatedEvent>) -> Self {
+        located.map_or(Self::Absent, |located| Self::Found(Box::new(located)))
+    }
+
+    /// The event, if it was found.
+    pub fn found(self) -> Option<LocatedEvent> {
+        match self {
+            Self::Found(located) => Some(*located),
+            Self::Absent | Self::Unfinished(_) => None,
+        }
+    }
+}
+
+/// How many events a scan has examined, and how many it has not reached.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Progress {
+    pub searched: u64,
+    pub left: u64,
+}
+
+/// The waiting events that a search has found.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Matches {
+    /// In the order of their numbers.
+    pub events: Vec<PastEvent>,
+    /// The number of waiting events that it has not reached.
+    pub left: u64,
+}
+
+/// The result of enabling an endpoint within a time limit.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Enabling {
+    pub switched: Switched,
+    /// Whether the store is still discarding. It enables the endpoint afterwards.
+    pub is_pending: bool,
+}

@@ -1,0 +1,98 @@
+//! Enables an endpoint, after discarding its backlog on request.
+//!
+//! The first step records the discard in Redis. The request continues it while it has time, then a task of its process. If
+//! steps stop, maintenance starts such a task.
+
+use std::time::Duration;
+
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::reporting::notice::{DropReason, EnableReason};
+use recadero_core::store::Result;
+use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::records::{StatusChange, Switched};
+use recadero_core::store::scans::Enabling;
+use tokio::time::Instant;
+
+use super::scripts::{Enable, EnableReply};
+use crate::RedisStore;
+use crate::scans::Scan;
+
+const NEXT_STEP: Enable = Enable { discards: false, limit: 150, unlisted_max: 1_500, continues: true };
+
+/// A discard of at most so many events runs ahead of the budget after this time, so that it ends within its request.
+const HURRIED_EVENTS_MAX: u64 = 100_000;
+const HURRY_AFTER: Duration = Duration::from_secs(5);
+
+impl RedisStore {
+    pub(super) async fn enable_in_steps(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        discards: bool,
+        time_max: Duration,
+    ) -> Result<Option<Enabling>> {
+        let started = Instant::now();
+        let first = Enable { discards, continues: false, ..NEXT_STEP };
+        let run = |store: Self| async move { store.run_on_lanes(workspace, endpoint, &first).await };
+        let mut reply = self.change(StoreOperation::Enable, self.partition(workspace), run).await?;
+        let mut discarded = 0;
+        while let Some(EnableReply { has_enabled, dropped, left }) = reply {
+            discarded += dropped;
+            if let Some(left) = left
+                && started.elapsed() < time_max
+            {
+                let hurries = discarded + left <= HURRIED_EVENTS_MAX && started.elapsed() > HURRY_AFTER;
+                reply =
+                    self.discard_step(workspace, endpoint, if hurries { Scan::Move } else { Scan::Discard }).await?;
+                continue;
+            }
+            if left.is_some() {
+                self.finish_discard(workspace, endpoint);
+            }
+            let change = if has_enabled { StatusChange::Status } else { StatusChange::Nothing };
+            return Ok(Some(Enabling { switched: Switched { change, discarded }, is_pending: left.is_some() }));
+        }
+        Ok(None)
+    }
+
+    /// Continues a discard in the background.
+    pub(crate) fn finish_discard(&self, workspace: &WorkspaceId, endpoint: &EndpointId) {
+        self.finish_in_background(workspace, endpoint, Self::discard_rest);
+    }
+
+    async fn discard_rest(self, workspace: WorkspaceId, endpoint: EndpointId) -> Result<()> {
+        let mut dropped = DroppedEvents { reason: DropReason::Discarded, workspace, endpoint, count: 0 };
+        let result = loop {
+            match self.discard_step(&dropped.workspace, &dropped.endpoint, Scan::Discard).await {
+                Ok(Some(step)) => {
+                    dropped.count += step.dropped;
+                    if step.left.is_none() {
+                        break Ok(step.has_enabled);
+                    }
+                }
+                Ok(None) => break Ok(false),
+                Err(error) => break Err(error),
+            }
+        };
+        if dropped.count > 0 {
+            self.telemetry.emit(&(&dropped).into());
+        }
+        if result? {
+            let DroppedEvents { workspace, endpoint, .. } = &dropped;
+            self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
+        }
+        Ok(())
+    }
+
+    async fn discard_step(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        kind: Scan,
+    ) -> Result<Option<EnableReply>> {
+        let run = |store: Self| async move { store.run_on_lanes(workspace, endpoint, &NEXT_STEP).await };
+        self.change_step(workspace, kind, StoreOperation::Enable, run).await
+    }
+}

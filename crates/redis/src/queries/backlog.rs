@@ -1,0 +1,152 @@
+//! Finds events in a backlog, which has no index. What one call cannot answer is a [scan](crate::scans).
+
+use std::time::Duration;
+
+use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::Result;
+use recadero_core::store::queue_place::LocatedEvent;
+use recadero_core::store::scans::{CONTACT_EVENTS_MAX, Lookup, Matches, Progress, Scope};
+use tokio::time::Instant;
+
+use super::query_replies::read_waiting;
+use super::scripts::{LocateEvent, LocatedReply, ReadWaitingAmong, SearchLane, SearchReply};
+use crate::RedisStore;
+use crate::event::contact_text;
+use crate::scans::Scan;
+
+/// The number of events that one step of a search examines.
+const EVENTS_PER_STEP: usize = 2_000;
+
+impl RedisStore {
+    /// Looks an event up. Also returns its number, if it is found.
+    pub(super) async fn locate(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        finds_erased: bool,
+        scope: Scope,
+    ) -> Result<(Lookup, Option<u64>)> {
+        let started = Instant::now();
+        let (seq, time_max) = match scope {
+            Scope::Number(seq) => (Some(seq), Duration::ZERO),
+            Scope::Within(time_max) => (None, time_max),
+        };
+        let mut locate = LocateEvent { event: event.to_string(), seq, finds_erased };
+        let mut reply = self.run_locate(workspace, endpoint, &locate).await?;
+        if !reply.rests.is_empty() {
+            let LocatedReply { mut rests, mut searched, .. } = reply;
+            // The lane that is furthest behind goes next, so the oldest event with the id is found.
+            while let Some(next) = (0..rests.len()).min_by_key(|index| rests[*index].from) {
+                if locate.seq.is_none() && started.elapsed() >= time_max {
+                    let left = rests.iter().map(|rest| rest.events).sum();
+                    return Ok((Lookup::Unfinished(Progress { searched, left }), None));
+                }
+                let rest = rests.swap_remove(next);
+                let search = SearchLane {
+                    value: event.to_string(),
+                    is_contact: false,
+                    finds_erased,
+                    from: rest.from,
+                    limit: EVENTS_PER_STEP,
+                    found_max: 1,
+                };
+                let step = self.search_lane(&rest.lane, &search).await?;
+                searched += step.searched;
+                rests.extend(step.rest);
+                if let Some(metadata) = step.found.first() {
+                    locate.seq = Some(read_waiting(metadata)?.seq.min(locate.seq.unwrap_or(u64::MAX)));
+                }
+                rests.retain(|rest| locate.seq.is_none_or(|found| rest.from < found));
+            }
+            // This also finds an event that has left its lane during the search.
+            reply = self.run_locate(workspace, endpoint, &locate).await?;
+        }
+        let Some(found) = reply.event else { return Ok((Lookup::Absent, None)) };
+        let (seq, event) = self.numbered_event(workspace, found)?;
+        Ok((Lookup::of(Some(LocatedEvent { event, place: reply.place.map(Into::into) })), Some(seq)))
+    }
+
+    pub(super) async fn search_contact(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        contact: ContactHash,
+        time_max: Duration,
+    ) -> Result<Matches> {
+        let started = Instant::now();
+        let lanes: Vec<_> = self.generations(workspace, endpoint).await?.lanes_of(contact).collect();
+        let mut matches = Matches::default();
+        for (generation, index) in lanes {
+            let lane = LaneId { workspace: workspace.clone(), endpoint: endpoint.clone(), generation, index };
+            let mut search = SearchLane {
+                value: contact_text(Some(contact)),
+                is_contact: true,
+                finds_erased: false,
+                from: 0,
+                // Without time, one step is still needed to learn how many events are left.
+                limit: if time_max.is_zero() { 1 } else { EVENTS_PER_STEP },
+                found_max: 0,
+            };
+            loop {
+                search.found_max = CONTACT_EVENTS_MAX.saturating_sub(matches.events.len()).max(1);
+                let step = self.search_lane(&lane, &search).await?;
+                for metadata in &step.found {
+                    matches.events.push(read_waiting(metadata)?);
+                }
+                let Some(rest) = step.rest else { break };
+                if matches.events.len() >= CONTACT_EVENTS_MAX || started.elapsed() >= time_max {
+                    matches.left += rest.events;
+                    break;
+                }
+                search.from = rest.from;
+            }
+        }
+        matches.events.sort_by_key(|event| event.seq);
+        Ok(matches)
+    }
+
+    pub(super) async fn find_numbers(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        numbers: &[u64],
+    ) -> Result<Vec<u64>> {
+        let mut waiting = Vec::new();
+        let mut examined = 0;
+        while examined < numbers.len() {
+            let read = ReadWaitingAmong { numbers: numbers[examined..].to_vec() };
+            let step = |store: Self| async move {
+                store.timed(StoreOperation::History, store.run_on_lanes(workspace, endpoint, &read)).await
+            };
+            let Some(reply) = self.list_step(workspace, examined > 0, step).await? else { break };
+            waiting.extend(reply.numbers);
+            examined += reply.examined;
+        }
+        Ok(waiting)
+    }
+
+    async fn run_locate(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        locate: &LocateEvent,
+    ) -> Result<LocatedReply> {
+        let step = |store: Self| async move {
+            let run = async {
+                let generations = store.generations(workspace, endpoint).await?;
+                store.connections.run(&store.all_lanes_call(workspace, endpoint, &generations, locate)).await
+            };
+            store.timed(StoreOperation::LocateEvent, run).await
+        };
+        self.list_step(workspace, locate.seq.is_some(), step).await
+    }
+
+    async fn search_lane(&self, lane: &LaneId, search: &SearchLane) -> Result<SearchReply> {
+        let call = self.lane_call(lane, search);
+        let step =
+            |store: Self| async move { store.timed(StoreOperation::LocateEvent, store.connections.run(&call)).await };
+        self.scan_step(&lane.workspace, Scan::Search, step).await
+    }
+}

@@ -1,0 +1,174 @@
+//! Backlogs that take Redis several steps. The memory store does the same in one, so no comparison covers them.
+
+use std::time::Duration;
+
+use recadero::store::redis::RedisStore;
+use recadero_core::clock::Clock;
+use recadero_core::ids::ContactHash;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::settings::policy::Policy;
+use recadero_core::store::erasure::ErasurePosition;
+use recadero_core::store::scans::{Lookup, Scope};
+use recadero_core::store::{AdminStore, ErasureStore, QueryStore};
+
+use super::backends::{open_redis, redis_options};
+use super::redis_data::key;
+use super::store_fixture::{MINUTE, StoreFixture, contact, ep, erase_contact, ev, ws};
+
+const EVENTS: u64 = 7_000;
+const LISTED: u64 = 300;
+
+/// One lane gets most events, and the others get theirs in bursts.
+fn contact_of(seq: u64) -> u64 {
+    if seq % 1_000 < 700 { 0 } else { seq * seq % 23 }
+}
+
+/// A disabled endpoint with four lanes. The event `e7` has the number 7.
+async fn long_backlog() -> StoreFixture {
+    let mut policy = Policy { gentle_enable: false, ..Policy::default() };
+    policy.limits.dropped_events = LISTED;
+    policy.limits.log_events = LISTED;
+    let fixture = StoreFixture::open_with(&open_redis, policy).await;
+    fixture.create_endpoint("ep_a", 4).await;
+    fixture.disable("ep_a").await;
+    let mut events = Vec::new();
+    for seq in 1..=EVENTS {
+        events.push(fixture.event("w", &format!("e{seq}"), contact(contact_of(seq))).await);
+    }
+    for some in events.chunks(500) {
+        fixture.append(some).await;
+    }
+    fixture
+}
+
+/// Makes the first step of a discard in a process that then ends.
+async fn begin_discard(fixture: &StoreFixture) {
+    let options = redis_options(fixture.server(), fixture.policy.clone());
+    let clock = Clock::new(fixture.clock.clone());
+    let process = move || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        runtime.block_on(async {
+            let store = RedisStore::open_at(options, Telemetry::default(), clock).await.expect("a store");
+            store.enable_within(&ws("w"), &ep("ep_a"), true, Duration::ZERO).await
+        })
+    };
+    let enabling = tokio::task::spawn_blocking(process).await.unwrap().unwrap().unwrap();
+    assert!(enabling.is_pending);
+    assert!(fixture.endpoint("ep_a").await.backlog_events > EVENTS / 2);
+}
+
+async fn let_maintenance_finish(fixture: &StoreFixture) {
+    fixture.advance(MINUTE);
+    fixture.run_maintenance().await;
+    let hash = key("endpoint:w/ep_a");
+    let finished = async {
+        while fixture.server().query(&["HEXISTS", &hash, "discard_until"]).await.unwrap() == redis::Value::Int(1) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(MINUTE, finished).await.expect("the discard ends");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_are_found_anywhere_in_a_long_backlog_by_id_number_and_contact() {
+    let fixture = long_backlog().await;
+    let (store, w, a) = (&fixture.store, ws("w"), ep("ep_a"));
+    for seq in (1..=EVENTS).step_by(97).chain(127..131).chain([EVENTS]) {
+        let id = ev(&format!("e{seq}"));
+        let ahead = (1..seq).filter(|other| contact_of(*other) % 4 == contact_of(seq) % 4).count() as u64;
+        for scope in [Scope::Number(seq), Scope::Within(MINUTE)] {
+            let found = store.look_up(&w, &a, &id, scope).await.unwrap().found().expect("it waits");
+            assert_eq!((&found.event.id, found.place.unwrap().events_ahead), (&id, ahead), "{scope:?}");
+        }
+        let listed = store.history(&w, &a, seq - 1, 50).await.unwrap().events;
+        assert!(listed.iter().map(|event| event.seq).eq((seq..=EVENTS).take(50)));
+    }
+    let mut numbers: Vec<_> = (1..EVENTS + 200).step_by(17).collect();
+    let waiting = store.waiting_among(&w, &a, &numbers).await.unwrap();
+    numbers.retain(|seq| *seq <= EVENTS);
+    assert_eq!(waiting, numbers);
+
+    let expected: Vec<_> = (1..=EVENTS).filter(|seq| contact_of(*seq) == 4).collect();
+    let found = store.waiting_of_contact(&w, &a, ContactHash(4), MINUTE).await.unwrap();
+    assert_eq!(found.events.iter().map(|event| event.seq).collect::<Vec<_>>(), expected);
+    assert_eq!(found.left, 0);
+    assert_eq!(erase_contact(&**store, &w, &a, ContactHash(4)).await.waiting_events, expected.len() as u64);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_lookup_that_cannot_finish_says_how_far_it_looked() {
+    let fixture = long_backlog().await;
+    let look_up =
+        async |time| fixture.store.look_up(&ws("w"), &ep("ep_a"), &ev("e"), Scope::Within(time)).await.unwrap();
+    let Lookup::Unfinished(progress) = look_up(Duration::ZERO).await else { panic!("it has finished") };
+    assert!(progress.searched > 0 && progress.searched + progress.left == EVENTS, "{progress:?}");
+    assert_eq!(look_up(MINUTE).await, Lookup::Absent);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_discard_outlives_its_process_and_none_of_its_events_is_sent() {
+    let fixture = long_backlog().await;
+    begin_discard(&fixture).await;
+    fixture.publish(&["new"]).await;
+    assert!(fixture.endpoint("ep_a").await.disabled.is_some());
+    let_maintenance_finish(&fixture).await;
+    assert_eq!(fixture.deliver_all().await, ["new"]);
+    let listed = fixture.store.dropped_span(&ws("w"), &ep("ep_a"), 0..u64::MAX, None, 500).await.unwrap().events;
+    assert_eq!(listed, (EVENTS - LISTED + 1..=EVENTS).map(|seq| ev(&format!("e{seq}"))).collect::<Vec<_>>());
+    assert_eq!(fixture.partition_stats().await.backlog_events, 0);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn enabling_during_a_discard_finishes_it_and_keeps_newer_events() {
+    for discard in [false, true] {
+        let fixture = long_backlog().await;
+        begin_discard(&fixture).await;
+        fixture.publish(&["new"]).await;
+        fixture.store.enable(&ws("w"), &ep("ep_a"), discard).await.unwrap();
+        assert_eq!(fixture.deliver_all().await, ["new"]);
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_endpoint_that_is_disabled_during_a_discard_stays_disabled() {
+    let fixture = long_backlog().await;
+    begin_discard(&fixture).await;
+    fixture.disable("ep_a").await;
+    let_maintenance_finish(&fixture).await;
+    let endpoint = fixture.endpoint("ep_a").await;
+    assert_eq!((endpoint.disabled.is_some(), endpoint.backlog_events), (true, 0));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_searches_of_all_processes_share_a_budget_that_leaves_room_for_erasures() {
+    let fixture = long_backlog().await;
+    let (w, a, unknown) = (ws("w"), ep("ep_a"), ev("unknown"));
+    let options = redis_options(fixture.server(), fixture.policy.clone());
+    let store = RedisStore::open(options, Telemetry::default()).await.expect("a store");
+    // Another process has just used up the share of searches.
+    fixture.server().query(&["HSET", &key("workspace:w"), "scans", "9999999999999 5000"]).await.unwrap();
+    let searches = async {
+        // Without the other process, these would take Redis far less than the allowance.
+        for _ in 0..10 {
+            store.locate_event(&w, &a, &unknown).await.unwrap();
+        }
+    };
+    let erasure = async {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let mut next = Some(ErasurePosition::default());
+        while let Some(from) = next {
+            next = store.erase_contact(&w, &a, ContactHash(4), 0, from).await.unwrap().next;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = searches => panic!("the searches have not waited, or the erasure has waited for them"),
+        () = erasure => {}
+    }
+}
