@@ -1,30 +1,83 @@
-//! Replays from the store that take several rounds. The seeds have too few events for these.
+//! Replays that take several rounds or both sources. The seeds have too few events and too little time for these.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::owner::WORKSPACE;
+use crate::checks::{FrontEnds, between};
+use crate::owner::{WORKSPACE, hidden_fields};
 use crate::site::Site;
+
+/// A service with one endpoint, whose receiver works.
+struct Shop {
+    site: Site,
+    endpoint: String,
+}
+
+impl Shop {
+    async fn start(options: &[(&str, &str)]) -> Self {
+        let site = Site::start(options).await;
+        site.change("PUT", WORKSPACE, json!({"plan": "advanced"})).await.unwrap();
+        let new = json!({"url": "https://billing.acme.example/in", "events": ["*"]});
+        let created = site.change("POST", &format!("{WORKSPACE}/endpoints"), new).await.unwrap();
+        Self { site, endpoint: created["id"].as_str().unwrap().to_owned() }
+    }
+
+    fn route(&self, rest: &str) -> String {
+        format!("{WORKSPACE}/endpoints/{}{rest}", self.endpoint)
+    }
+
+    async fn publish(&self, numbers: Range<u32>) {
+        for id in ids(numbers) {
+            let event = json!({"event_type": "message.sent", "event_id": id});
+            self.site.change("POST", &format!("{WORKSPACE}/events"), event).await.unwrap();
+        }
+    }
+
+    /// Lets some time pass, and returns the events that have arrived since the last call.
+    async fn arrivals(&self) -> Vec<String> {
+        sleep(Duration::from_secs(20)).await;
+        let requests = self.site.receivers.with(&self.endpoint, |receiver| std::mem::take(&mut receiver.requests));
+        requests.into_iter().map(|request| request.id).collect()
+    }
+}
+
+fn ids(numbers: Range<u32>) -> Vec<String> {
+    numbers.map(|number| format!("e{number}")).collect()
+}
 
 #[tokio::test(start_paused = true)]
 async fn a_long_replay_sends_each_event_once_however_many_copies_are_kept() {
-    let site = Site::start(&[("log-payloads", "1000")]).await;
-    site.change("PUT", WORKSPACE, json!({"plan": "advanced"})).await.unwrap();
-    let new = json!({"url": "https://billing.acme.example/in", "events": ["*"]});
-    let created = site.change("POST", &format!("{WORKSPACE}/endpoints"), new).await.unwrap();
-    let endpoint = created["id"].as_str().unwrap();
-    let ids = Vec::from_iter((0..210).map(|number| format!("e{number}")));
-    for id in &ids {
-        let event = json!({"event_type": "message.sent", "event_id": id});
-        site.change("POST", &format!("{WORKSPACE}/events"), event).await.unwrap();
+    let shop = Shop::start(&[("log-payloads", "1000")]).await;
+    shop.publish(0..210).await;
+    assert_eq!(shop.arrivals().await, ids(0..210));
+    for _ in 0..2 {
+        assert_eq!(shop.site.change("POST", &shop.route("/replay"), json!({})).await.unwrap()["matched"], 210);
+        assert_eq!(shop.arrivals().await, ids(0..210));
     }
-    for _ in 0..3 {
-        sleep(Duration::from_secs(20)).await;
-        let requests = site.receivers.with(endpoint, |receiver| std::mem::take(&mut receiver.requests));
-        assert_eq!(Vec::from_iter(requests.into_iter().map(|request| request.id)), ids);
-        let replay = site.change("POST", &format!("{WORKSPACE}/endpoints/{endpoint}/replay"), json!({})).await.unwrap();
-        assert_eq!(replay["matched"], ids.len());
-    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_confirmation_sends_the_events_from_before_the_archive_and_then_the_archived_ones() {
+    let shop =
+        Shop::start(&[("archive-url", "file:///archive"), ("archive-retention", "5m"), ("log-payloads", "1")]).await;
+    shop.site.change("POST", &shop.route("/disable"), json!({})).await.unwrap();
+    shop.publish(0..2).await;
+    sleep(Duration::from_secs(400)).await;
+    shop.site.change("POST", &shop.route("/enable"), json!({"backlog": "discard"})).await.unwrap();
+    shop.publish(2..6).await;
+    assert_eq!(shop.arrivals().await, ids(2..6));
+
+    let path = shop.route("/replay").replacen("/v1", "/console", 1);
+    let list = shop.site.found(&path.replace("/replay", "/attempts")).await.unwrap();
+    let button = hidden_fields(between(&list, "<form class=\"send-again", "</form>").next().unwrap());
+    let page = shop.site.request("POST", &path, button).await.into_body();
+    assert!(page.contains("Resend 6 events?"), "{page}");
+    let form = hidden_fields(between(&page, "question\"", "</form>").next().unwrap());
+    assert_eq!(shop.site.request("POST", &path, form).await.status(), 303);
+    assert_eq!(shop.arrivals().await, ids(0..6));
+    let replay = shop.site.json(&shop.route("/replay")).await;
+    assert_eq!(json!([replay["state"], replay["matched"], replay["resent"]]), json!(["done", 6, 6]));
 }

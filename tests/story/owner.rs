@@ -455,7 +455,7 @@ impl Owner {
 }
 
 /// What a browser would post for a form without inputs.
-fn hidden_fields(form: &str) -> String {
+pub fn hidden_fields(form: &str) -> String {
     let fields = between(form, "type=\"hidden\" name=\"", "\">").map(|field| field.replace("\" value=\"", "="));
     Vec::from_iter(fields).join("&")
 }
