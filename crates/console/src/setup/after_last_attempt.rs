@@ -27,7 +27,11 @@ impl Rule {
             }
             OnExhausted::Hold => {
                 let (size, age) = (limits.backlog_bytes >> 20, duration(limits.backlog_age));
-                Self { label: texts.hold, hint: (texts.hold_hint)(limits.backlog_events, size, &age) }
+                let mut hint = (texts.hold_hint)(limits.backlog_events, size, &age);
+                if policy.backlog_borrow {
+                    hint = format!("{hint} {}", texts.may_borrow);
+                }
+                Self { label: texts.hold, hint }
             }
         }
     }

@@ -74,6 +74,10 @@ texts! {
             es: format!("Los siguientes se envían sin él. Te avisamos y puedes reenviarlo durante {kept}."),
         }
         hold { en: "Stop the webhook and keep it", es: "Detener el webhook y conservarlo" }
+        may_borrow {
+            en: "While our storage has room, a queue may exceed that number and size.",
+            es: "Mientras nos quede espacio, una cola puede superar esa cantidad y ese tamaño.",
+        }
         /// With the limits of the backlog: events, mebibytes and age.
         hold_hint(waiting: u64, size: u64, age: &str) {
             en: format!(

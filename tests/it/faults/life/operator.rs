@@ -43,6 +43,7 @@ impl Life {
     pub async fn borrow_memory(&mut self) {
         self.until_delivered().await;
         self.site.borrows = true;
+        self.site.has_borrowed = true;
         let endpoint = self.customers.endpoints[STEADY].clone();
         self.site.api("POST", &format!("{endpoint}/disable"), Value::Null).await;
         for waiting in [9, 18] {

@@ -27,6 +27,7 @@ pub struct Site {
     pub has_archive: bool,
     /// Whether backlogs have a low limit, and borrow beyond it.
     pub borrows: bool,
+    pub has_borrowed: bool,
     pub retention: &'static str,
     /// The numbers of the encryption keys. The first one encrypts.
     pub keys: Vec<u8>,
@@ -47,6 +48,7 @@ impl Site {
             has_preset: true,
             has_archive: true,
             borrows: false,
+            has_borrowed: false,
             retention: "30d",
             keys: vec![1],
             ahead_s: 0,
