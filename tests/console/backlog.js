@@ -55,7 +55,7 @@ module.exports = (shared) => describe("backlog", { concurrency: 2 }, () => {
             await until("the notice of the loss", async () => (await mails(words.missing)).length > 0);
             await until("all losses", async () => (await service.api("GET", path)).lost.events === LOST);
 
-            const user = await User.create(shared.browser, service, { locale: language });
+            const user = await User.create(shared.browser, service, { locale: language, viewport: { width: 375, height: 800 } });
             test.after(() => user.close());
             const { page } = user;
             await user.open(await service.consoleUrl(language));

@@ -2,6 +2,7 @@
 
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::settings::policy::Limits;
 use serde_json::json;
 
 use super::fixture::{Archived, DAY, HOUR, SECOND, names};
@@ -17,6 +18,7 @@ promises! {
     send_again_includes_the_events_from_before_the_archive,
     send_again_takes_the_events_that_were_dropped_in_a_period_and_arrived_before_it,
     a_replay_without_archive_says_when_the_archive_reaches_further_back,
+    lost_events_name_their_copies_and_a_gap_of_the_archive,
 }
 
 /// 70 delivered events and a dropped one, of which the store has kept nothing, and then one more of each.
@@ -184,4 +186,26 @@ async fn a_replay_without_archive_says_when_the_archive_reaches_further_back(kin
     it.restart().await;
     let replay = it.post(&path, of_first).await.body;
     assert!(replay["note"].is_string() && replay.get("archive_matched").is_none(), "{replay}");
+}
+
+async fn lost_events_name_their_copies_and_a_gap_of_the_archive(kind: StoreKind) {
+    let it = Archived::with_limits(kind, Limits { backlog_events: 1, dropped_events: 0, ..Limits::default() }).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("sent", 0..1)).await;
+    it.post(&format!("{endpoint}/events/sent-0/resend"), "").await;
+    for id in ["first", "second", "third"] {
+        it.append(&endpoint, id).await;
+    }
+    let mut browser = Browser::of(&it, "acme", false).await;
+    for has_gap in [false, true] {
+        if has_gap {
+            it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+        }
+        let lost = it.get(&endpoint).await.body["lost"].take();
+        assert_eq!(json!([lost["events"], lost["copies"], lost["archive_incomplete"]]), json!([3, 1, has_gap]));
+        let page = browser.get(&endpoint.replace("/v1", "/console")).await.text;
+        assert_eq!(page.contains("The history is incomplete"), has_gap, "{page}");
+        assert!(page.contains("Resent copies among them: 1."), "{page}");
+        assert!(page.contains("Lost</dt><dd class=\"bad\">3<") && !page.contains("id=\"dropped\""), "{page}");
+    }
 }
