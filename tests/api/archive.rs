@@ -7,6 +7,7 @@ mod damage;
 mod event_log;
 mod fixture;
 mod following;
+mod long_backlogs;
 mod pages;
 mod privacy;
 mod replays;

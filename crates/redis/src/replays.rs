@@ -82,11 +82,18 @@ impl ReplayStore for RedisStore {
         endpoint: &EndpointId,
         ids: &[EventId],
     ) -> Result<Vec<StoredCopy>> {
-        let read = ReadWaitingCopies { ids: ids.iter().map(EventId::to_string).collect() };
-        let found = self.timed(StoreOperation::History, self.run_on_lanes(workspace, endpoint, &read)).await?;
         let mut copies = Vec::new();
-        for metadata in found.unwrap_or_default() {
-            copies.push(stored_copy(metadata.as_bytes(), None)?);
+        let mut examined = 0;
+        while examined < ids.len() {
+            let read = ReadWaitingCopies { ids: ids[examined..].iter().map(EventId::to_string).collect() };
+            let step = |store: Self| async move {
+                store.timed(StoreOperation::History, store.run_on_lanes(workspace, endpoint, &read)).await
+            };
+            let Some(reply) = self.list_step(workspace, examined > 0, step).await? else { break };
+            for metadata in reply.found {
+                copies.push(stored_copy(metadata.as_bytes(), None)?);
+            }
+            examined += reply.examined;
         }
         copies.sort_by_key(|copy| copy.event.seq);
         copies.dedup();

@@ -19,10 +19,9 @@ declare_scripts! {
         limit: usize,
     } -> OnLanes<ResendableReply>;
 
-    /// Returns their metadata, in any order.
     ReadWaitingCopies = "waiting_copies" {
         ids: Vec<String>,
-    } -> OnLanes<Vec<String>>;
+    } -> OnLanes<CopiesReply>;
 }
 
 arguments! {
@@ -35,6 +34,13 @@ arguments! {
 }
 
 replies! {
+    struct CopiesReply {
+        /// Their metadata, in any order.
+        found: Vec<String>,
+        /// How many of the ids were examined. At least one.
+        examined: usize,
+    }
+
     struct ResendableReply {
         /// Entries of the hash `dropped`, in the order of their numbers.
         dropped: Vec<String>,
