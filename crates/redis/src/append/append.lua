@@ -71,10 +71,14 @@ if refusal then return refusal end
 -- `body_uses`; and elements of the journal.
 local pushed, new_bodies, new_uses, unwritten = {}, {}, {}, {}
 local permits_left, pre_leases, configs, ready, unusual = args.permits, {}, {}, {}, {}
+local lease_end_text = decimal(now + policy.lease_ms)
+local entitled_by_plan = {}
 
 -- Whether a claim would lease an idle, healthy lane of this endpoint at once.
 local function may_pre_lease(endpoint)
-  return endpoint.is_enabled == 1 and endpoint.is_restricted == 0 and includes_webhooks(endpoint.workspace.plan)
+  local plan = endpoint.workspace.plan
+  if entitled_by_plan[plan] == nil then entitled_by_plan[plan] = includes_webhooks(plan) end
+  return endpoint.is_enabled == 1 and endpoint.is_restricted == 0 and entitled_by_plan[plan]
 end
 
 local function report_pre_lease(target)
@@ -109,7 +113,7 @@ local function record_after_push(target, due)
     return with_lane(record, {state = READY, due_ms = now, waiting_events = waiting_events, waiting_bytes = waiting_bytes})
   end
   permits_left = permits_left - 1
-  due[count + 1], due[count + 2] = decimal(now + policy.lease_ms), name
+  due[count + 1], due[count + 2] = lease_end_text, name
   report_pre_lease(target)
   return with_lane(record, {
     state = LEASED, attempt = make_attempt(args.token, target.first_seq, 1, 1), due_ms = now + policy.lease_ms,
@@ -171,7 +175,8 @@ local function push(target, position, bytes, rest, body)
   local endpoint, elements = target.endpoint, target.elements
   endpoint.last_seq, target.bytes = endpoint.last_seq + 1, target.bytes + bytes
   endpoint.events_bound, endpoint.bytes_bound = endpoint.events_bound + 1, endpoint.bytes_bound + bytes
-  local metadata = decimal(endpoint.last_seq) .. rest
+  target.last_seq_text = decimal(endpoint.last_seq)
+  local metadata = target.last_seq_text .. rest
   if elements then
     local count = #elements
     elements[count + 1], elements[count + 2] = metadata, body
@@ -185,8 +190,8 @@ end
 local function event_element(workspace, its_targets, is_first_part, metadata, body)
   local id, recipients = workspace_id(workspace), {}
   for i = 1, #its_targets do
-    local endpoint = its_targets[i].endpoint
-    recipients[i] = endpoint_id(endpoint) .. ':' .. decimal(endpoint.last_seq) .. ' '
+    local target = its_targets[i]
+    recipients[i] = endpoint_id(target.endpoint) .. ':' .. target.last_seq_text .. ' '
   end
   return now_text .. (is_first_part and ' e ' or ' p ') .. id .. ' ' .. metadata .. '\n' .. table.concat(recipients) .. '\n'
     .. (is_first_part and not workspace.deletes_payloads and body or '')

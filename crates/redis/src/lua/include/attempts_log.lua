@@ -3,7 +3,7 @@
 -- The first line of a row is its summary, the record `row`. Rows are numbered without gaps. The field `log_removed` of the
 -- endpoint's hash is how many were removed from the front. Rows beyond the limit are moved to other lists, in groups; see
 -- `old_rows`.
---@include time policy journal visits
+--@include time policy names journal visits
 --@constants SKIPPED_ROW TEST_ROW FAILED_ROW ROW_CONTACT ROW_AROUND_CONTACT ROW_BATCH_EVENTS ABSENT
 
 -- The list may have this many rows more than the limit.
@@ -36,7 +36,9 @@ end
 -- Adds a row to the journal. `position` is its place in the list, from 1.
 local function journal_row(endpoint, position, row)
   local number = (endpoint.removed_rows or call('HGET', endpoint.key, 'log_removed') or 0) + position
-  journal_of_endpoint(endpoint, 'a ', decimal(number) .. ' ' .. row)
+  -- Lua copies and hashes every new string, so the element is built in one expression.
+  local element = now_text .. ' a ' .. endpoint_path(endpoint) .. ' ' .. decimal(number) .. ' ' .. row
+  add_to_journal(endpoint.workspace.partition, element)
 end
 
 -- Adds a row about an attempt. Returns whether the list has too many rows.

@@ -16,7 +16,7 @@
 -- journal_position, journal_trims          as in `JournalPart` and `JournalStatus`, like `journal_cleaned_ms`
 -- journal_expired_ms, journal_filed_*      as in `JournalStatus`; see `trim_journal.lua`
 -- journal_cuts, journal_cut_until          see `cut_journal_of.lua`
---@include time chunks
+--@include time chunks names
 --@constants JOURNAL_TTL_MS
 
 -- A damaged journal must not fail a delivery. `journal_status` reports it.
@@ -31,9 +31,11 @@ local function write_journal(partition, elements)
 end
 
 -- A script can collect the elements of a partition in `unwritten`, and write them in one command.
-local function journal_of_endpoint(endpoint, kind, text)
-  local partition = endpoint.workspace.partition
-  local element = now_text .. ' ' .. kind .. string.match(endpoint.key, '}:%l+:(.*)') .. ' ' .. text
+local function add_to_journal(partition, element)
   if not partition.unwritten then return write_journal(partition, {element}) end
   partition.unwritten[#partition.unwritten + 1] = element
+end
+
+local function journal_of_endpoint(endpoint, kind, text)
+  add_to_journal(endpoint.workspace.partition, now_text .. ' ' .. kind .. endpoint_path(endpoint) .. ' ' .. text)
 end

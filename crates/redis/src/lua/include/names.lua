@@ -8,6 +8,6 @@ local PREFIX_BYTES = #KEYS[FIRST_PARTITION_AT] - #PARTITION_KIND
 local function workspace_id(workspace) return string.sub(workspace.key, PREFIX_BYTES + #WORKSPACE_PREFIX + 1) end
 -- `<workspace>/<endpoint>`
 local function endpoint_path(endpoint) return string.sub(endpoint.key, PREFIX_BYTES + #ENDPOINT_PREFIX + 1) end
-local function endpoint_id(endpoint) return string.match(endpoint.key, '/(.*)', PREFIX_BYTES) end
+local function endpoint_id(endpoint) return string.sub(endpoint.key, string.find(endpoint.key, '/', PREFIX_BYTES, true) + 1) end
 -- The name of the lane with this queue: `<workspace>/<endpoint>.<generation>.<index>`
 local function name_of_queue(queue) return string.sub(queue, PREFIX_BYTES + #QUEUE_PREFIX + 1) end

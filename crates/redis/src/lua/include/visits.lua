@@ -5,14 +5,14 @@
 -- `due_visits.lua` finds the healthy lanes that stay busy.
 --
 -- The field `visits_planned_for` of the partition's hash has the limits with which all endpoints were visited.
---@include time policy
+--@include time policy names
 --@records retention
 
 -- A damaged set must not fail a delivery. Maintenance reports it.
 local function request_visit(endpoint, at_ms)
   if endpoint.is_visit_requested then return end
   endpoint.is_visit_requested = not at_ms
-  local path = string.match(endpoint.key, '}:%l+:(.*)')
+  local path = endpoint_path(endpoint)
   redis.pcall('ZADD', endpoint.workspace.partition.visits, 'LT', at_ms and decimal(at_ms) or now_text, path)
 end
 
