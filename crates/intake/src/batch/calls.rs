@@ -1,6 +1,6 @@
 //! Appends the events of a batch in calls of limited size.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::atomic::Ordering;
 
 use recadero_core::batching::fitting_prefix;
@@ -18,10 +18,10 @@ pub(super) const APPEND_BYTES_MAX: u64 = 1 << 20;
 /// Maximum number of copies that one call writes, one per lane of each event.
 /// Redis needs about 10 ms for this many and executes no other command in that time.
 const APPEND_COPIES_MAX: usize = 512;
-/// The same for a call that may lease lanes of [`MANY_WORKSPACES`]. Redis commits deliveries between two calls, which frees their
-/// permits. Larger calls outrun the deliverer, and their lanes then need claims (`docs/design.md#pre-leases`).
-const LEASING_COPIES_MAX: usize = 128;
-/// Fewer workspaces with that many copies have busy lanes, which need no lease, or a burst.
+/// Maximum number of lanes in a call that may lease those of [`MANY_WORKSPACES`]. Redis commits deliveries between two calls, which
+/// frees their permits. Larger calls outrun the deliverer, and their lanes then need claims (`docs/design.md#pre-leases`).
+const LEASING_LANES_MAX: usize = 128;
+/// Fewer workspaces with that many lanes have a large fan-out, which smaller calls would only slow down.
 const MANY_WORKSPACES: usize = 32;
 /// How many calls in a row may only return new routings, without storing an event.
 const STALE_MAX: usize = 8;
@@ -165,18 +165,20 @@ impl AppendContext<'_> {
         Ok(appended)
     }
 
-    /// Prepares the next events, up to the limit of copies. An event that needs another part is the last one.
+    /// Prepares the next events, up to the limits of a call. An event that needs another part is the last one.
     fn build_appends(&self, events: &[&PreparedEvent]) -> Vec<Append> {
         let (mut appends, mut copies) = (Vec::with_capacity(events.len()), 0);
         let may_lease = self.ready_notifier.may_reserve(events[0].partition);
         let mut workspaces = BTreeSet::new();
+        let mut lanes = HashSet::new();
         for prepared in events {
             let append = self.build_append(prepared);
             copies += append.lanes.len();
             workspaces.insert(&prepared.event.workspace);
-            let copies_max =
-                if may_lease && workspaces.len() >= MANY_WORKSPACES { LEASING_COPIES_MAX } else { APPEND_COPIES_MAX };
-            if copies > copies_max && !appends.is_empty() {
+            // A lane needs one permit, however many events it gets.
+            lanes.extend(append.lanes.iter().cloned());
+            let outruns_deliverer = may_lease && workspaces.len() >= MANY_WORKSPACES && lanes.len() > LEASING_LANES_MAX;
+            if (copies > APPEND_COPIES_MAX || outruns_deliverer) && !appends.is_empty() {
                 break;
             }
             let needs_another_part = append.part.until.is_some();

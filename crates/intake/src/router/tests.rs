@@ -72,6 +72,25 @@ async fn a_filled_queue_of_small_workspaces_is_leased_with_128_free_permits() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_batch_for_a_hundred_busy_lanes_is_one_call() {
+    let fixture = RouterFixture::new().await;
+    fixture.recorder.permits.store(128, Ordering::Relaxed);
+    let is_in_first = |name: &String| Partition::of(&WorkspaceId::trusted(&**name), PARTITIONS) == Partition(0);
+    let workspaces: Vec<String> = (0..).map(|number| format!("busy{number}")).filter(is_in_first).take(100).collect();
+    for workspace in &workspaces {
+        fixture.connect(workspace).await;
+    }
+    for round in 0..5 {
+        for workspace in &workspaces {
+            fixture.publish(workspace, &format!("event{round}")).await;
+        }
+    }
+    fixture.route_with(512).await;
+    let sizes = fixture.recorder.reservations.lock().unwrap().sizes.clone();
+    assert!(sizes.contains(&super::BATCH_MAX), "{sizes:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_reservation_is_dropped_if_its_append_gets_no_reply() {
     let fixture = RouterFixture::new().await;
     fixture.recorder.permits.store(2, Ordering::Relaxed);

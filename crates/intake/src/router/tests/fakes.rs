@@ -282,6 +282,8 @@ pub(super) struct ReservationLog {
     pub(super) pre_leases: Vec<LaneId>,
     /// Lanes of appends that got no reply.
     pub(super) unanswered: Vec<LaneId>,
+    /// The number of events of each append.
+    pub(super) sizes: Vec<usize>,
 }
 
 struct FakeReservation {
@@ -330,6 +332,7 @@ impl ReadyNotifier for Recorder {
     }
 
     fn reserve(&self, items: &[Append]) -> Option<Box<dyn PermitReservation>> {
+        self.reservations.lock().unwrap().sizes.push(items.len());
         let lanes = items.iter().flat_map(|item| item.lanes.clone()).collect();
         let count = self.permits.load(Ordering::Relaxed);
         let permits = ReservedPermits { token: Token(1), count };
