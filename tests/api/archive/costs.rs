@@ -11,7 +11,7 @@ use serde_json::json;
 use super::FAILED;
 use super::fixture::{Archived, DAY, EVENTS, SECOND, ids};
 use super::following::Follower;
-use crate::console::Browser;
+use crate::console::{Browser, location};
 
 const SMALL_LOG_EVENTS: usize = 2_000;
 const EVENTS_PER_SEGMENT: usize = 1_000;
@@ -127,7 +127,10 @@ impl Log {
             self.begin().await;
             if path.starts_with("/console") {
                 browser.address = self.it.address;
-                let page = browser.get(&path).await;
+                let mut page = browser.get(&path).await;
+                if page.status == 303 {
+                    page = browser.get(location(&page)).await;
+                }
                 let has_event = page.text.contains("message.sent") || page.text.starts_with(r#"["paid""#);
                 assert!(page.status == 200 && has_event, "{route}: {page:?}");
             } else {
