@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::checks::{self, Findings, FrontEnds, Truth, between, id_of, number_of, words};
+use crate::checks::{self, Findings, FrontEnds, Truth, between, id_of, words};
 use crate::receivers::Behaviour;
 use crate::reused_id::DEDUPE_WINDOW;
 use crate::site::Site;
