@@ -9,6 +9,7 @@ use recadero_core::store::event_state::{Fact, FactsOfId, Origin};
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::as_resent;
 use recadero_core::store::queue_place::LocatedEvent;
+use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, DroppedEvent};
 use recadero_core::store::replays::StoredCopy;
 use recadero_core::store::scans::Lookup;
@@ -49,11 +50,16 @@ pub struct StoredRecords {
     pub(crate) others: Vec<PastEvent>,
     /// The one in the dropped list.
     pub(crate) listed: Option<StoredCopy>,
+    listed_payload: Option<QueuedEvent>,
 }
 
 impl StoredRecords {
     /// The state of the latest event with the id.
     pub fn state(&self) -> Option<EventState> {
+        self.facts().of_latest(self.missing_until_ms)?.state
+    }
+
+    fn facts(&self) -> FactsOfId {
         let mut facts = FactsOfId::default();
         for attempt in self.attempts.iter().rev() {
             facts.add_attempt(attempt);
@@ -67,7 +73,7 @@ impl StoredRecords {
         if let Some((fact, origin)) = self.located_fact() {
             facts.add(fact, origin);
         }
-        facts.of_latest(self.missing_until_ms)?.state
+        facts
     }
 
     /// What the located payload shows, unless it is the one in the dropped list.
@@ -90,6 +96,21 @@ impl StoredRecords {
         // Without that row, only the times show whether an event is later than the one in the dropped list.
         let is_later = listed.is_some_and(|(listed_ms, _)| listed_ms < event.at_ms);
         Some((fact, if event.resend || is_later { origin } else { Origin::Unknown }))
+    }
+
+    /// The payload that waits, or else one that is not known to be of an earlier event with the id.
+    fn latest_payload(&self) -> Option<LocatedEvent> {
+        let located = self.located.as_ref()?;
+        let latest = self.facts().latest_first_seq();
+        let is_latest = |first_seq: Option<u64>| first_seq.is_none() || first_seq == latest;
+        let listed = self.listed.as_ref().filter(|listed| is_latest(listed.first_seq()));
+        // An event that was dropped and never resent has no kept payload.
+        let is_own = self.located_fact().is_some_and(|(fact, origin)| is_latest(origin.first_seq(fact.seq)))
+            && listed.is_none_or(|listed| listed.origin != Origin::NeverResent);
+        if is_own || located.place.is_some() {
+            return Some(located.clone());
+        }
+        listed.and(self.listed_payload.clone()).map(|event| LocatedEvent { event, place: None })
     }
 
     /// The event's type and the time of its first record. `None` if there is no record.
@@ -166,10 +187,16 @@ impl Service {
         let Some(event_type) = archived.event_type.or(stored.type_and_time().map(|(event_type, _)| event_type)) else {
             return stopped.map_or(Ok(None), |progress| Err(unfinished(progress)));
         };
+        if archived.state.is_none() {
+            stored.located = stored.latest_payload();
+        }
         stored.attempts.truncate(ATTEMPTS_MAX);
         // The payload that the store keeps can be that of an earlier event with the id.
         let received_ms = archived.event.as_ref().map_or(0, |event| event.at_ms);
-        stored.located.take_if(|located| located.place.is_none() && located.event.at_ms < received_ms);
+        stored.located.take_if(|LocatedEvent { event, place }| {
+            let is_earlier_copy = matches!(Origin::of(event, false), Origin::CopyOf(seq) if Some(seq) < archived.seq);
+            place.is_none() && (event.at_ms < received_ms || is_earlier_copy)
+        });
         let located =
             stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));
         is_incomplete |= archived.is_incomplete;
@@ -182,24 +209,6 @@ impl Service {
             return Ok(false);
         };
         self.is_archived_since(workspace, event.at_ms).await
-    }
-
-    /// The event in the dropped list that has the id of a located one, if it was queued later. The store prefers a kept payload.
-    pub(crate) async fn later_drop(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        located: Option<&LocatedEvent>,
-    ) -> Result<Option<DroppedEvent>, Problem> {
-        let Some(LocatedEvent { event, place: None }) = located else { return Ok(None) };
-        let listed = self.store.dropped_event(workspace, endpoint, &event.id).await?;
-        Ok(listed.filter(|listed| {
-            let first_seq = listed.event.original_seq.unwrap_or(listed.seq);
-            match event.original_seq {
-                Some(original) if original != first_seq => original < first_seq,
-                _ => event.at_ms < listed.event.at_ms,
-            }
-        }))
     }
 
     /// Completes some attempts of an event, newest first, with what else the store has. The log lacks rows up to
@@ -227,23 +236,18 @@ impl Service {
         id: &EventId,
         records: &mut StoredRecords,
     ) -> Result<(), Problem> {
-        let mut listed = None;
-        if records.located.is_some() {
-            listed = self.store.dropped_event(workspace, endpoint, id).await?;
-            records.listed =
-                listed.as_ref().map(|it| StoredCopy::new(it.seq, &it.event, Some((it.reason, it.dropped_ms))));
+        if records.located.is_some()
+            && let Some(DroppedEvent { seq, dropped_ms, reason, event }) =
+                self.store.dropped_event(workspace, endpoint, id).await?
+        {
+            records.listed = Some(StoredCopy::new(seq, &event, Some((reason, dropped_ms))));
+            records.listed_payload = Some(event);
         }
         if records.state().is_none() {
             records.others.extend(self.store.drops_of(workspace, endpoint, id).await?);
             if let Some(seq) = records.attempts.first().map(|last| last.seq) {
                 records.add_waiting(&self.store.waiting_among(workspace, endpoint, &[seq]).await?);
             }
-        }
-        // The store prefers a kept payload. Beside a dropped event, that is the payload of an earlier event with the id.
-        if let Some(DroppedEvent { event, .. }) = listed
-            && matches!(records.state(), Some(EventState::Dropped(_)))
-        {
-            records.located = Some(LocatedEvent { event, place: None });
         }
         Ok(())
     }

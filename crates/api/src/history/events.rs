@@ -228,7 +228,9 @@ impl Service {
         if let Some(located) = self.store.look_up(&at.workspace, &at.endpoint, &at.event, FRONT).await?.found() {
             // The logs are only needed to choose between several payloads with the id.
             let listed = self.store.dropped_event(&at.workspace, &at.endpoint, &at.event).await?;
-            let is_only = !self.has_archive() && listed.is_none_or(|listed| listed.event == located.event);
+            let is_only = !self.has_archive()
+                && !located.event.resend
+                && listed.is_none_or(|listed| listed.event == located.event);
             if is_only || located.place.is_some() {
                 return Ok(located.event);
             }
@@ -256,9 +258,10 @@ impl Service {
         endpoint: &EndpointId,
         event: EventId,
     ) -> Result<(), Problem> {
-        if !self.resend_stored(workspace, endpoint, &event).await? {
+        let sources = self.sources_of(workspace, endpoint, &event).await?;
+        if !self.resend_stored(workspace, endpoint, &event, &sources).await? {
             // An event that is waiting or being delivered has a payload as well.
-            if self.locate_event(workspace, endpoint, &event).await?.is_some() {
+            if !sources.is_empty() && self.locate_event(workspace, endpoint, &event).await?.is_some() {
                 let detail = "the event is already waiting for delivery; wait for its attempts";
                 return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::EventWaiting));
             }
@@ -271,19 +274,41 @@ impl Service {
         Ok(())
     }
 
+    /// Where the store may have the payload that an event's page shows. Nowhere if it only has earlier events with the id.
+    async fn sources_of(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+    ) -> Result<Vec<ResendFrom>, Problem> {
+        let both = vec![ResendFrom::Kept, ResendFrom::Dropped];
+        let located = self.store.look_up(workspace, endpoint, id, FRONT).await?.found();
+        let Some(LocatedEvent { event: found, place: None }) = located else { return Ok(both) };
+        let listed = self.store.dropped_event(workspace, endpoint, id).await?.map(|listed| listed.event);
+        if !found.resend && listed.as_ref().is_none_or(|listed| *listed == found) {
+            return Ok(both);
+        }
+        let record = self.event_record(workspace, endpoint, id).await?;
+        let Some(shown) = record.and_then(|record| record.located) else { return Ok(Vec::new()) };
+        let mut sources = Vec::new();
+        if listed.is_some_and(|listed| listed.body == shown.event.body) {
+            sources.push(ResendFrom::Dropped);
+        }
+        if found.body == shown.event.body {
+            sources.push(ResendFrom::Kept);
+        }
+        Ok(sources)
+    }
+
     /// Resends a finished or dropped event. Returns whether the store has it.
     async fn resend_stored(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         event: &EventId,
+        sources: &[ResendFrom],
     ) -> Result<bool, Problem> {
-        let located = self.store.look_up(workspace, endpoint, event, FRONT).await?.found();
-        let sources = match self.later_drop(workspace, endpoint, located.as_ref()).await? {
-            Some(_) => [ResendFrom::Dropped, ResendFrom::Kept],
-            None => [ResendFrom::Kept, ResendFrom::Dropped],
-        };
-        for from in sources {
+        for &from in sources {
             if self.store.resend(workspace, endpoint, from, std::slice::from_ref(event)).await?.done == [true] {
                 return Ok(true);
             }

@@ -60,7 +60,12 @@ impl FactsOfId {
 
     /// [Decides](decide) the state of the latest event.
     pub fn of_latest(&self, missing_until_ms: Option<u64>) -> Option<Fact> {
-        self.of_event(self.first_seqs().into_values().max(), missing_until_ms)
+        self.of_event(self.latest_first_seq(), missing_until_ms)
+    }
+
+    /// The first number of the latest event, if a record gives it.
+    pub fn latest_first_seq(&self) -> Option<u64> {
+        self.first_seqs().into_values().max()
     }
 
     /// [Decides](decide) the state of the event with this first number. `None` stands for an event of which only copies and
