@@ -118,6 +118,7 @@ async fn with_unlinked_files() -> Archived {
     it.store.journal().unwrap().note_cleaned(it.partition(), millis(it.api.clock.unix())).await.unwrap();
     it.deliver_new(&endpoint, [names("ana", 0..1), names("bo", 0..1)].concat()).await;
     it.after(SECOND).await.delete(ERASE).await;
+    it.pass(SECOND);
     it.after(SECOND).await.deliver_new(&endpoint, names("later", 0..1)).await;
     for (path, content) in it.after(SECOND).await.objects().await {
         let (folder, name) = path.rsplit_once('/').unwrap();
