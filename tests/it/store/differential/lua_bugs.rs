@@ -300,7 +300,7 @@ const JOURNAL_BUGS: &[Bug] = &[
     (400, "erased_ms = math.max(erased_ms, stored.until_ms)", ""),
     (400, "if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end", ""),
     (400, "'log_removed') or 0) + position", "'log_removed') and 0 or 0) + position"),
-    (400, "batch.followers + 1 and policy.archives == 0 then", "batch.followers + 1 then"),
+    (400, "if policy.archives == 1 then journal_rows(endpoint, rows, length) end", ""),
     (400, "if may_be_archived(workspace.partition) then", "if false then"),
     (400, " and not workspace.is_deleted then", " then"),
     (400, "is_deleted = deleted_version == routing_version", "is_deleted = deleted_version"),

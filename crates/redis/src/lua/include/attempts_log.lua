@@ -33,12 +33,14 @@ local function newest_attempt(endpoint)
   return (call('HGET', endpoint.key, 'log_removed') or 0) + call('LLEN', endpoint.log) .. ' ' .. newest
 end
 
--- Adds a row to the journal. `position` is its place in the list, from 1.
-local function journal_row(endpoint, position, row)
-  local number = (endpoint.removed_rows or call('HGET', endpoint.key, 'log_removed') or 0) + position
-  -- Lua copies and hashes every new string, so the element is built in one expression.
-  local element = now_text .. ' a ' .. endpoint_path(endpoint) .. ' ' .. decimal(number) .. ' ' .. row
-  add_to_journal(endpoint.workspace.partition, element)
+-- The number of the row at this place in the list, from 1.
+local function row_number(endpoint, position)
+  return (endpoint.removed_rows or call('HGET', endpoint.key, 'log_removed') or 0) + position
+end
+
+-- The journal's element for a row. Lua copies and hashes every new string, so it is built in one expression.
+local function row_element(endpoint, number, row)
+  return now_text .. ' a ' .. endpoint_path(endpoint) .. ' ' .. decimal(number) .. ' ' .. row
 end
 
 -- Adds a row about an attempt. Returns whether the list has too many rows.
@@ -50,7 +52,9 @@ local function add_row(endpoint, ended_ms, retry_at_ms, row)
     load_retention(endpoint.workspace)
     request_visit(endpoint, ended_ms + endpoint.workspace.log_age_ms)
   end
-  if policy.archives == 1 then journal_row(endpoint, rows, timed_row) end
+  if policy.archives == 1 then
+    add_to_journal(endpoint.workspace.partition, row_element(endpoint, row_number(endpoint, rows), timed_row))
+  end
   return rows > policy.log_attempts + LOG_SLACK
 end
 
