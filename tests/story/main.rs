@@ -47,6 +47,7 @@ fn run(seeds: Range<u64>) -> BTreeSet<&'static str> {
 fn what_is_said_about_events_is_what_happened() {
     let tested = run(0..8);
     for promise in [
+        outage::LOSS_MAIL,
         outage::RECOVERY_MAIL,
         checks::HELD_IS_NOT_DROPPED,
         checks::AUTOMATIC_TRY,

@@ -10,6 +10,10 @@ use crate::owner::Owner;
 use crate::receivers::Behaviour;
 
 pub const RECOVERY_MAIL: &str = "the e-mail about a recovery counts the lost events";
+pub const LOSS_MAIL: &str = "the first loss of an outage causes one e-mail";
+
+/// The lower of the seeds' limits of waiting events.
+const SMALL_BACKLOG_EVENTS: u64 = 8;
 
 /// Long enough for the notifier to send what is due.
 const MAIL_TIME: Duration = Duration::from_secs(6);
@@ -32,6 +36,11 @@ impl Owner {
             ids.extend(self.publish(1).await);
             sleep(Duration::from_secs(10)).await;
         }
+        // The first drop at the limit of events has an e-mail of its own, which is sent before the loss begins.
+        let waiting = self.endpoint().await["backlog"]["events"].as_u64().unwrap();
+        for _ in waiting..=SMALL_BACKLOG_EVENTS {
+            ids.extend(self.publish(1).await);
+        }
         sleep(MAIL_TIME).await;
         let had_lost = !self.lost_among(&ids).await.is_empty();
         let earlier_mails = self.mails().len();
@@ -41,7 +50,7 @@ impl Owner {
         if !had_lost {
             let mails = self.mails().split_off(earlier_mails);
             let is_told = mails.iter().filter(|mail| lost_in(mail).is_some()).count() == 1;
-            self.findings.expect("the first loss of an outage causes one e-mail", is_told, || format!("{mails:?}"));
+            self.findings.expect(LOSS_MAIL, is_told, || format!("{mails:?}"));
         }
         self.compare(false).await;
 
