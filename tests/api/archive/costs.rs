@@ -131,7 +131,9 @@ impl Log {
                 if page.status == 303 {
                     page = browser.get(location(&page)).await;
                 }
-                let has_event = page.text.contains("message.sent") || page.text.starts_with(r#"["paid""#);
+                let mut links = page.text.split("/events/").skip(1);
+                let has_event = links.any(|link| self.events.iter().any(|id| link.starts_with(id.as_str())))
+                    || page.text.starts_with(r#"["paid""#);
                 assert!(page.status == 200 && has_event, "{route}: {page:?}");
             } else {
                 let response = self.it.get(&path).await;
