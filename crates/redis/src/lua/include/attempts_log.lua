@@ -34,7 +34,7 @@ local function newest_attempt(endpoint)
 end
 
 -- The number of the row at this place in the list, from 1.
-local function row_number(endpoint, position)
+local function number_in_log(endpoint, position)
   return (endpoint.removed_rows or call('HGET', endpoint.key, 'log_removed') or 0) + position
 end
 
@@ -53,7 +53,7 @@ local function add_row(endpoint, ended_ms, retry_at_ms, row)
     request_visit(endpoint, ended_ms + endpoint.workspace.log_age_ms)
   end
   if policy.archives == 1 then
-    add_to_journal(endpoint.workspace.partition, row_element(endpoint, row_number(endpoint, rows), timed_row))
+    add_to_journal(endpoint.workspace.partition, row_element(endpoint, number_in_log(endpoint, rows), timed_row))
   end
   return rows > policy.log_attempts + LOG_SLACK
 end

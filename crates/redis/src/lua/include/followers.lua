@@ -13,7 +13,7 @@ end
 
 -- Adds rows to the journal. They are the last ones of an attempts log of this length.
 local function journal_rows(endpoint, rows, length)
-  local previous_number = row_number(endpoint, length - #rows)
+  local previous_number = number_in_log(endpoint, length - #rows)
   local elements = {}
   for i = 1, #rows do elements[i] = row_element(endpoint, previous_number + i, rows[i]) end
   write_journal(endpoint.workspace.partition, elements)
