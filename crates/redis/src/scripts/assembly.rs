@@ -199,7 +199,24 @@ fn with_few_locals(text: String) -> String {
         parts.push(if function_of(&run[0]).is_some() { format!("{declarations}do\n{body}end\n") } else { body });
         used_later.extend(run.iter().flat_map(|statement| statement.split(ends_name)));
     }
-    parts.into_iter().rev().collect()
+    with_numbers_inlined(&parts.into_iter().rev().collect::<String>())
+}
+
+/// Replaces the names of lines such as `local LOW, HIGH = 0, 1` by their numbers, which frees their locals.
+fn with_numbers_inlined(text: &str) -> String {
+    let mut values = BTreeMap::new();
+    let mut rest = String::new();
+    for line in text.split_inclusive('\n') {
+        if let Some((names, numbers)) = line.trim_end().strip_prefix("local ").and_then(|it| it.split_once(" = "))
+            && !names.contains(char::is_lowercase)
+            && numbers.split(", ").all(|number| number.parse::<u64>().is_ok())
+        {
+            values.extend(names.split(", ").zip(numbers.split(", ")));
+        } else {
+            rest += line;
+        }
+    }
+    with_values(&rest, &values)
 }
 
 /// Replaces the constants that a script has requested, and the offsets of its keys, by their values.
@@ -209,6 +226,10 @@ fn with_constants(text: &str, included: &BTreeSet<(Directive, &str)>, offsets: V
     let mut values: BTreeMap<_, _> =
         requested.map(|(_, name)| (*name, known.get(name).expect("the constant exists").as_str())).collect();
     values.extend(offsets.iter().map(|(name, offset)| (name.as_str(), offset.as_str())));
+    with_values(text, &values)
+}
+
+fn with_values(text: &str, values: &BTreeMap<&str, &str>) -> String {
     let parts = text.split_inclusive(ends_name).flat_map(|part| {
         let name = part.trim_end_matches(ends_name);
         [values.get(name).copied().unwrap_or(name), &part[name.len()..]]
@@ -385,6 +406,7 @@ mod tests {
             format!("local main\ndo\n{helpers}function main() helper() end\nend\nmain()\n")
         );
         assert_eq!(with_few_locals(helpers.clone()), helpers);
+        assert_eq!(with_numbers_inlined("local A, B = 0, 1\nlocal n = 2\nf(B, AB)\n"), "local n = 2\nf(1, AB)\n");
     }
 
     #[test]
