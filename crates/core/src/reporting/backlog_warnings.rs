@@ -10,6 +10,9 @@ pub const FILLING_WARNING_PREFIX: &str = "filling-";
 /// How the id of the warning about a disabled endpoint's first drop by a limit begins. Its reason is `dropped`.
 pub const FULL_WARNING_PREFIX: &str = "full-";
 
+/// That warning waits this long, so that it also tells of the losses in the same burst of events.
+pub const FULL_WARNING_DELAY_MS: u64 = 2_000;
+
 /// What an endpoint remembers of these warnings.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 pub struct BacklogWarnings {
@@ -37,8 +40,8 @@ impl BacklogWarnings {
         warns
     }
 
-    /// Whether the owner was warned of a full backlog at this time.
-    pub fn has_warned_at(&self, at_ms: u64) -> bool {
-        self.full.is_some_and(|(_, warned_ms)| warned_ms == at_ms)
+    /// Whether the warning of a full backlog still waits at this time.
+    pub fn is_pending_at(&self, at_ms: u64) -> bool {
+        self.full.is_some_and(|(_, warned_ms)| (warned_ms..warned_ms + FULL_WARNING_DELAY_MS).contains(&at_ms))
     }
 }

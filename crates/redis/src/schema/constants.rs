@@ -9,7 +9,7 @@ use recadero_core::leases::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_M
 use recadero_core::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
 use recadero_core::memory_pressure::borrowing::BORROW_FACTOR;
 use recadero_core::memory_pressure::history::ROWS_FLOOR;
-use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_PREFIX};
+use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
 use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::reporting::loss::{LOSS_PAUSE_MS, LOSS_WARNING_PREFIX};
 use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX};
@@ -157,6 +157,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("BORROW_FACTOR", BORROW_FACTOR.to_string()),
         ("BEHIND_WARNING_KIND", lua_string(BEHIND_WARNING_KIND)),
         ("FILLING_WARNING_PREFIX", lua_string(FILLING_WARNING_PREFIX)),
+        ("FULL_WARNING_DELAY_MS", FULL_WARNING_DELAY_MS.to_string()),
         ("FULL_WARNING_PREFIX", lua_string(FULL_WARNING_PREFIX)),
         ("PROGRESS_AFTER_MS", PROGRESS_AFTER_MS.to_string()),
         ("PROGRESS_EVENTS_MIN", PROGRESS_EVENTS_MIN.to_string()),

@@ -86,8 +86,8 @@ async fn a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_a
     fixture.create_endpoint("ep_a", 1).await;
     fixture.disable("ep_a").await;
     for number in 1..=13 {
-        fixture.advance(SECOND);
         fixture.publish_for_contact(&format!("first-{number}"), 1).await;
+        fixture.advance(2 * SECOND);
         let expected = match number {
             4 => vec![("behind".to_owned(), Some(4))],
             9 | 11 => vec![("dropped".to_owned(), None)],

@@ -1,6 +1,6 @@
 //! Watches an endpoint's backlog for its owner: warns as it fills, and measures its progress.
 
-use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_PREFIX};
+use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
 use recadero_core::reporting::notice::{Notice, NoticeKind, WarningReason};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, Progress, Reading, keep_readings};
 
@@ -21,13 +21,13 @@ impl EndpointState {
     /// A limit moves an event to the dropped list. An enabled endpoint has the warning of a drop for that.
     pub fn warn_of_being_full(&mut self, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
-        if self.disabled.is_none() || operation.is_eviction {
+        if self.disabled.is_none() || operation.is_eviction || operation.policy.limits.dropped_events == 0 {
             return;
         }
         if self.backlog_warnings.warns_of_being_full(self.enable_epoch, now_ms) {
             let id = format!("{FULL_WARNING_PREFIX}{}-{now_ms}", self.id);
             let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
-            operation.outbox(&self.workspace).record_unless_full(&notice);
+            operation.outbox(&self.workspace).record_delayed(&notice, FULL_WARNING_DELAY_MS);
         }
     }
 

@@ -47,7 +47,7 @@ impl EndpointState {
             return;
         }
         loss.is_told = true;
-        if !self.dropped_list.warnings.has_warned_at(now_ms) && !self.backlog_warnings.has_warned_at(now_ms) {
+        if !self.dropped_list.warnings.has_warned_at(now_ms) && !self.backlog_warnings.is_pending_at(now_ms) {
             let id = format!("{LOSS_WARNING_PREFIX}{}-{now_ms}", self.id);
             let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
             operation.outbox(&self.workspace).record_unless_full(&notice);

@@ -59,10 +59,15 @@ impl Outbox {
 
     /// Records a notice that is due now, unless the outbox is too full for notices of its kind.
     pub fn record_unless_full(&mut self, notice: &Notice) {
+        self.record_delayed(notice, 0);
+    }
+
+    /// The same for a notice that is due later.
+    pub fn record_delayed(&mut self, notice: &Notice, delay_ms: u64) {
         if self.is_full() {
             self.suppressed += 1;
         } else {
-            self.record(notice, notice.at_ms);
+            self.record(notice, notice.at_ms + delay_ms);
         }
     }
 

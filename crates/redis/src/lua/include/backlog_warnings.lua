@@ -1,6 +1,6 @@
 -- Warns the owner of an endpoint that its backlog fills up. The rules are those of `reporting::backlog_warnings`.
 --@include drop_warnings
---@constants FILLING_WARNING_PREFIX FULL_WARNING_PREFIX
+--@constants FILLING_WARNING_PREFIX FULL_WARNING_PREFIX FULL_WARNING_DELAY_MS
 
 local function warn_of_filling(endpoint, events, bytes)
   local list = dropped_list(endpoint)
@@ -17,9 +17,9 @@ end
 
 -- A limit moves an event to the dropped list. An enabled endpoint has the warning of a drop for that.
 local function warn_of_being_full(endpoint)
-  if endpoint.is_enabled == 1 or endpoint.is_evicted or policy.may_hold == 0 then return end
+  if endpoint.is_enabled == 1 or endpoint.is_evicted or policy.may_hold == 0 or policy.dropped_events == 0 then return end
   local list = dropped_list(endpoint)
   if list.full_warned_ms > 0 and list.full_epoch == endpoint.enable_epoch then return end
   list.full_epoch, list.full_warned_ms = endpoint.enable_epoch, now
-  record_drop_warning(endpoint, FULL_WARNING_PREFIX, 'dropped', '')
+  record_drop_warning(endpoint, FULL_WARNING_PREFIX, 'dropped', '', decimal(now + FULL_WARNING_DELAY_MS))
 end

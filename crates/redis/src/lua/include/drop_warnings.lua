@@ -6,10 +6,11 @@ local function may_warn(previous_ms)
   return policy.may_hold == 1 and (previous_ms == 0 or previous_ms + DROP_WARNING_INTERVAL_MS <= now)
 end
 
-local function record_drop_warning(endpoint, prefix, reason, count)
+local function record_drop_warning(endpoint, prefix, reason, count, due_ms)
   save_dropped_list(endpoint)
   if is_suppressed(endpoint.workspace.partition, 1) then return end
-  record_notice(prefix .. endpoint_id(endpoint) .. '-' .. now_text, 'endpoint.warning', endpoint, '', reason, count, now_text)
+  local id = prefix .. endpoint_id(endpoint) .. '-' .. now_text
+  record_notice(id, 'endpoint.warning', endpoint, '', reason, count, due_ms or now_text)
 end
 
 -- The endpoint has dropped an event. A disabled endpoint and an eviction have warnings of their own.

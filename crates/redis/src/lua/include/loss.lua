@@ -2,14 +2,14 @@
 -- `reporting::loss`.
 --@include dropped_list drop_warnings
 --@records loss
---@constants LOSS_PAUSE_MS LOSS_WARNING_PREFIX
+--@constants LOSS_PAUSE_MS LOSS_WARNING_PREFIX FULL_WARNING_DELAY_MS
 
 -- Warns once per outage. An eviction has its own warning, and that of a drop in the same step has the count too.
 local function warn_of_loss(endpoint, loss)
   if loss.is_told == 1 or endpoint.is_evicted or policy.may_hold == 0 then return end
   loss.is_told = 1
   local list = dropped_list(endpoint)
-  if list.warned_ms == now or list.full_warned_ms == now then return end
+  if list.warned_ms == now or list.full_warned_ms <= now and now < list.full_warned_ms + FULL_WARNING_DELAY_MS then return end
   record_drop_warning(endpoint, LOSS_WARNING_PREFIX, 'dropped', '')
 end
 
