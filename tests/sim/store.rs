@@ -873,9 +873,8 @@ impl QueryStore for Connection {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         contact: ContactHash,
-        time_max: Duration,
     ) -> Result<Matches> {
-        self.memory().waiting_of_contact(workspace, endpoint, contact, time_max).await
+        self.memory().waiting_of_contact(workspace, endpoint, contact).await
     }
     async fn dropped_event(
         &self,

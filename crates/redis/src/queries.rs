@@ -361,9 +361,8 @@ impl QueryStore for RedisStore {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         contact: ContactHash,
-        time_max: Duration,
     ) -> Result<Matches> {
-        self.search_contact(workspace, endpoint, contact, time_max).await
+        self.search_contact(workspace, endpoint, contact).await
     }
 
     async fn dropped_event(

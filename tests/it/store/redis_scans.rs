@@ -89,11 +89,13 @@ async fn events_are_found_anywhere_in_a_long_backlog_by_id_number_and_contact() 
     numbers.retain(|seq| *seq <= EVENTS);
     assert_eq!(waiting, numbers);
 
-    let expected: Vec<_> = (1..=EVENTS).filter(|seq| contact_of(*seq) == 4).collect();
-    let found = store.waiting_of_contact(&w, &a, ContactHash(4), MINUTE).await.unwrap();
+    let in_lane: Vec<_> = (1..=EVENTS).filter(|seq| contact_of(*seq) % 4 == 2).collect();
+    let expected: Vec<_> = in_lane.iter().copied().take(500).filter(|seq| contact_of(*seq) == 6).collect();
+    let found = store.waiting_of_contact(&w, &a, ContactHash(6)).await.unwrap();
     assert_eq!(found.events.iter().map(|event| event.seq).collect::<Vec<_>>(), expected);
-    assert_eq!(found.left, 0);
-    assert_eq!(erase_contact(&**store, &w, &a, ContactHash(4)).await.waiting_events, expected.len() as u64);
+    assert_eq!(found.left, in_lane.len() as u64 - 500);
+    let of_contact = (1..=EVENTS).filter(|seq| contact_of(*seq) == 4).count() as u64;
+    assert_eq!(erase_contact(&**store, &w, &a, ContactHash(4)).await.waiting_events, of_contact);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -16,7 +16,7 @@ use crate::{Code, Problem, ProblemReason, Service};
 pub(crate) const FRONT: Scope = Scope::Within(Duration::ZERO);
 
 /// So few events are searched faster than the archive is read.
-pub(crate) const SHORT_SEARCH_EVENTS: u64 = 2_000;
+const SHORT_SEARCH_EVENTS: u64 = 2_000;
 
 impl Service {
     /// Returns an event whose payload is kept, with its place in the queue if it waits. Fails if the search does not finish.

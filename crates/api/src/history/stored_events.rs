@@ -6,7 +6,6 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
 use recadero_core::attempts::batch::BatchId;
@@ -17,16 +16,11 @@ use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::scans::{Lookup, Matches, Progress};
 
 use crate::history::event_record::StoredRecords;
-use crate::history::lookup::SHORT_SEARCH_EVENTS;
-use crate::serve::admit::{begin_scan, scan_time_left};
 use crate::{Problem, Service};
 
 /// The number of a workspace's endpoints that are searched, and of the reads at the same time.
 const ENDPOINTS_MAX: usize = 100;
 const CONCURRENT_READS: usize = 8;
-
-/// The time after which no queue is searched further for a contact. The rest is left for the id and the logs.
-const CONTACT_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// What a search looks for. An event is found if one of these is its own.
 #[derive(Default)]
@@ -61,10 +55,10 @@ pub struct StoredEvents {
     pub events: Vec<StoredEvent>,
     /// How many endpoints were searched and how many there are, if these differ.
     pub endpoints: Option<(usize, usize)>,
-    /// How many waiting events were not searched for the contact or for the id.
+    /// How many waiting events were not searched for the contact.
     pub waiting_left: u64,
     /// The sum of the searches for the id that did not finish.
-    pub(crate) unfinished: Progress,
+    pub unfinished: Progress,
     /// The time before which some log lacks attempts, in Unix milliseconds.
     pub complete_since_ms: Option<u64>,
     /// Whether an endpoint could not be read.
@@ -91,10 +85,9 @@ impl Service {
             ..StoredEvents::default()
         };
         // The queues come first: an event that leaves one meanwhile is then in the log.
-        let deadline = self.clock.monotonic() + CONTACT_TIME_MAX;
         let mut with_waiting = Vec::new();
         for (_, endpoint) in endpoints {
-            match self.waiting_of_contact(workspace, &endpoint, wanted, deadline).await {
+            match self.waiting_of_contact(workspace, &endpoint, wanted).await {
                 Ok(Matches { events: waiting, left }) => {
                     found.waiting_left += left;
                     with_waiting.push((endpoint, waiting));
@@ -125,7 +118,6 @@ impl Service {
                 event.deliveries.push((endpoint.clone(), records.state()));
             }
         }
-        found.waiting_left = found.waiting_left.max(found.unfinished.left);
         found.events = events.into_values().collect();
         found.events.sort_by_key(|event| Reverse((event.at_ms, event.id.clone())));
         Ok(found)
@@ -137,13 +129,10 @@ impl Service {
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
         wanted: &Wanted,
-        deadline: Duration,
     ) -> Result<Matches, Problem> {
         match wanted.contact {
             Some(contact) if endpoint.backlog_events > 0 => {
-                let left = if endpoint.backlog_events > SHORT_SEARCH_EVENTS { begin_scan() } else { scan_time_left() };
-                let time_max = left.min(deadline.saturating_sub(self.clock.monotonic()));
-                Ok(self.store.waiting_of_contact(workspace, &endpoint.id, contact, time_max).await?)
+                Ok(self.store.waiting_of_contact(workspace, &endpoint.id, contact).await?)
             }
             _ => Ok(Matches::default()),
         }

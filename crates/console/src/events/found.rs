@@ -205,8 +205,12 @@ impl Reach {
         if let Some((searched, total)) = stored.endpoints {
             self.notes.push(((texts.search.searched)(searched, total), None));
         }
-        if stored.waiting_left > 0 {
-            self.notes.push(((own.waiting_left)(stored.waiting_left), None));
+        let by_id_only = stored.waiting_left.saturating_sub(stored.unfinished.left);
+        if by_id_only > 0 {
+            self.notes.push(((own.waiting_left)(by_id_only), None));
+        }
+        if stored.unfinished.left > 0 {
+            self.notes.push(((own.not_reached)(stored.unfinished.left), None));
         }
     }
 }

@@ -1,7 +1,6 @@
 //! What the API and the console show: workspaces, endpoints, the error quota, attempts and dropped events.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use async_trait::async_trait;
 
@@ -241,15 +240,14 @@ pub trait QueryStore: Send + Sync {
         self.locate_event(workspace, endpoint, event).await.map(Lookup::of)
     }
 
-    /// Finds the oldest waiting events of a contact, until it has [enough](super::scans::CONTACT_EVENTS_MAX) or the time is
-    /// over. The default reaches none.
+    /// Finds the events of a contact among the [oldest](super::scans::CONTACT_EVENTS_MAX) that wait in each lane.
+    /// The default reaches none.
     #[doc(hidden)]
     async fn waiting_of_contact(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         _contact: ContactHash,
-        _time_max: Duration,
     ) -> Result<Matches> {
         let left = self.endpoint(workspace, endpoint).await?.map_or(0, |endpoint| endpoint.backlog_events);
         Ok(Matches { events: Vec::new(), left })

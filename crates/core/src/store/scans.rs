@@ -6,7 +6,7 @@ use super::history::PastEvent;
 use super::queue_place::LocatedEvent;
 use super::records::Switched;
 
-/// A search for a contact ends when it has found this many waiting events.
+/// A search for a contact examines this many waiting events of a lane.
 pub const CONTACT_EVENTS_MAX: usize = 500;
 
 /// Which waiting events a lookup examines, besides the current and the resent ones.
@@ -54,7 +54,7 @@ pub struct Progress {
 pub struct Matches {
     /// In the order of their numbers.
     pub events: Vec<PastEvent>,
-    /// The number of waiting events that it has not reached.
+    /// The number of waiting events that it has not reached. Those in the lanes of other contacts need not count.
     pub left: u64,
 }
 

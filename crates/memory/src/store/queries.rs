@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::ops::Range;
-use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::quota::ErrorWindow;
@@ -316,16 +315,17 @@ impl QueryStore for MemoryStore {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         contact: ContactHash,
-        _time_max: Duration,
     ) -> Result<Matches> {
         let state = self.lock();
         let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(Matches::default()) };
-        let waiting = endpoint.lanes.values().flat_map(Lane::events);
-        let mut of_contact = waiting.filter(|(_, event)| event.contact == Some(contact));
-        let oldest = of_contact.by_ref().take(CONTACT_EVENTS_MAX);
-        let mut events: Vec<_> = oldest.map(|(seq, event)| waiting_event(seq, event)).collect();
-        events.sort_by_key(|event| event.seq);
-        Ok(Matches { events, left: of_contact.count() as u64 })
+        let mut matches = Matches::default();
+        for lane in endpoint.lanes.values() {
+            let of_contact = lane.events().take(CONTACT_EVENTS_MAX).filter(|(_, event)| event.contact == Some(contact));
+            matches.events.extend(of_contact.map(|(seq, event)| waiting_event(seq, event)));
+            matches.left += lane.events().skip(CONTACT_EVENTS_MAX).count() as u64;
+        }
+        matches.events.sort_by_key(|event| event.seq);
+        Ok(matches)
     }
 
     async fn dropped_event(

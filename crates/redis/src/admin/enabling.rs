@@ -23,7 +23,7 @@ const NEXT_STEP: Enable = Enable { discards: false, limit: 150, unlisted_max: 1_
 
 /// A discard of at most so many events runs ahead of the budget after this time, so that it ends within its request.
 const HURRIED_EVENTS_MAX: u64 = 100_000;
-const HURRY_AFTER: Duration = Duration::from_secs(5);
+const HURRY_AFTER: Duration = Duration::from_secs(3);
 
 impl RedisStore {
     pub(super) async fn enable_in_steps(

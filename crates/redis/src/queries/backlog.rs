@@ -50,10 +50,9 @@ impl RedisStore {
                     finds_erased,
                     from: rest.from,
                     limit: EVENTS_PER_STEP,
-                    found_max: 1,
                 };
                 let step = self.search_lane(&rest.lane, &search).await?;
-                searched += step.searched;
+                searched += step.searched as u64;
                 rests.extend(step.rest);
                 if let Some(metadata) = step.found.first() {
                     locate.seq = Some(read_waiting(metadata)?.seq.min(locate.seq.unwrap_or(u64::MAX)));
@@ -73,9 +72,7 @@ impl RedisStore {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         contact: ContactHash,
-        time_max: Duration,
     ) -> Result<Matches> {
-        let started = Instant::now();
         let lanes: Vec<_> = self.generations(workspace, endpoint).await?.lanes_of(contact).collect();
         let mut matches = Matches::default();
         for (generation, index) in lanes {
@@ -85,18 +82,16 @@ impl RedisStore {
                 is_contact: true,
                 finds_erased: false,
                 from: 0,
-                // Without time, one step is still needed to learn how many events are left.
-                limit: if time_max.is_zero() { 1 } else { EVENTS_PER_STEP },
-                found_max: 0,
+                limit: CONTACT_EVENTS_MAX,
             };
             loop {
-                search.found_max = CONTACT_EVENTS_MAX.saturating_sub(matches.events.len()).max(1);
                 let step = self.search_lane(&lane, &search).await?;
                 for metadata in &step.found {
                     matches.events.push(read_waiting(metadata)?);
                 }
                 let Some(rest) = step.rest else { break };
-                if matches.events.len() >= CONTACT_EVENTS_MAX || started.elapsed() >= time_max {
+                search.limit -= step.searched;
+                if search.limit == 0 {
                     matches.left += rest.events;
                     break;
                 }
@@ -147,6 +142,8 @@ impl RedisStore {
         let call = self.lane_call(lane, search);
         let step =
             |store: Self| async move { store.timed(StoreOperation::LocateEvent, store.connections.run(&call)).await };
-        self.scan_step(&lane.workspace, Scan::Search, step).await
+        // The short search for a contact does not queue behind lookups.
+        let kind = if search.is_contact { Scan::List } else { Scan::Search };
+        self.scan_step(&lane.workspace, kind, step).await
     }
 }

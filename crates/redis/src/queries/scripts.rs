@@ -81,7 +81,6 @@ declare_scripts! {
         /// The lowest number to examine, and how many events at most.
         from: u64,
         limit: usize,
-        found_max: usize,
     } -> SearchReply;
 
     ReadDroppedEvent = "dropped_event" {
@@ -219,7 +218,7 @@ replies! {
     struct SearchReply {
         /// The metadata of the events.
         found: Vec<Vec<u8>>,
-        searched: u64,
+        searched: usize,
         rest: Option<RestReply>,
     }
 

@@ -16,7 +16,6 @@ for i = 1, #elements - 1, 2 do
   local event = find(elements[i], value, 1, true) and read_metadata(elements[i])
   if event and (args.is_contact and event.contact or event.id) == value and (args.finds_erased or not is_erased(event)) then
     found[#found + 1] = elements[i]
-    if #found == args.found_max then break end
   end
 end
 local left, rest = lane.waiting_events - position - searched, nil

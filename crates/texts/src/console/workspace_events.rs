@@ -83,6 +83,10 @@ texts! {
             es: "En algunos registros faltan intentos anteriores al",
         }
         waiting_left(events: u64) {
+            en: format!("Of the long queues, {} could only be searched by event ID.", En.events(events)),
+            es: format!("En las colas largas hay {} en los que solo se pudo buscar por ID de evento.", Es.events(events)),
+        }
+        not_reached(events: u64) {
             en: format!("The search did not reach {} at the end of long queues.", En.events(events)),
             es: format!("La búsqueda no llegó a {} al final de las colas largas.", Es.events(events)),
         }

@@ -346,8 +346,7 @@ impl Subject {
             }
             Op::EraseContact(workspace, endpoint, contact) => {
                 {
-                    let waiting =
-                        store.waiting_of_contact(workspace, endpoint, *contact, std::time::Duration::MAX).await;
+                    let waiting = store.waiting_of_contact(workspace, endpoint, *contact).await;
                     let erased = erase_contact(store, workspace, endpoint, *contact).await;
                     // Redis has a few more payloads than the limit, which nothing shows.
                     format!("{} {}", text(ErasedData { payloads: 0, ..erased }), text(waiting))

@@ -196,7 +196,8 @@ const BUGS: &[Bug] = &[
     (61, "resize_dropped_list(endpoint, 1, event.bytes)", "resize_dropped_list(endpoint, 1, 0)"),
     (104, "if event.seq > highest then", "if highest == 0 then"),
     (61, "if #waiting_copies(endpoint, id) > 0 then return true end", ""),
-    (61, "position, lowest = lane, first + (i - 1) / 2, event.seq", "position, lowest = lane, first, event.seq"),
+    (61, "end_seq = lane, position, seq end", "end_seq = lane, 0, seq end"),
+    (61, "if seq == args.seq then", "if false then"),
     (61, "waits_for_older_lanes = not is_oldest(lane)", "waits_for_older_lanes = false"),
     // erasure
     (104, "if event.id ~= id or is_erased(event) then return false end", "if event.id ~= id then return false end"),
