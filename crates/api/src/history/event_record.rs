@@ -90,7 +90,7 @@ impl StoredRecords {
         }
         // It is the latest kept payload, so the latest row that is no failure is its own.
         let end = self.attempts.iter().find(|attempt| PastEvent::of_attempt(attempt).is_some());
-        if let Some(end) = end.filter(|end| end.row.resend == event.resend) {
+        if let Some(end) = end.filter(|end| end.at_ms >= event.at_ms) {
             return Some((end.into(), origin));
         }
         // Without that row, only the times show whether an event is later than the one in the dropped list.
