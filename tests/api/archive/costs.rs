@@ -189,7 +189,6 @@ impl Log {
     }
 
     async fn replay(&mut self, name: &str, endpoint: &str, missed: bool) {
-        self.dry_run(name, endpoint, missed).await;
         let path = format!("{endpoint}/replay");
         let request = json!({"archive": true, "missed": missed, "filter": {"since": "2026-01-01"}});
         assert_eq!(self.it.post(&path, &request.to_string()).await.body["state"], "running");
@@ -218,9 +217,11 @@ async fn costs_by_events(size: usize) -> BTreeMap<String, Cost> {
     log.read("merged", &NEARBY_READS).await;
     log.read("merged", &INDEXED_READS).await;
     log.ask_to_send_again().await;
+    log.dry_run("a replay", &log.endpoint.clone(), false).await;
     log.replay("a replay", &log.endpoint.clone(), false).await;
     log.it.after(DAY).await.keep_house().await;
     let new = log.it.endpoint().await;
+    log.dry_run("a replay of missed ones", &new, true).await;
     log.replay("a replay of missed ones", &new, true).await;
     log.it.after(DAY).await.keep_house().await;
     log.read_log("replayed").await;
@@ -231,8 +232,10 @@ async fn costs_by_files(files: usize) -> BTreeMap<String, Cost> {
     let mut log = Log::new(files * EVENTS_PER_SMALL_FILE, EVENTS_PER_SMALL_FILE, true).await;
     log.read("nearby", &NEARBY_READS).await;
     log.read("indexed", &INDEXED_READS).await;
-    log.replay("a replay", &log.endpoint.clone(), false).await;
     let new = log.it.endpoint().await;
+    log.dry_run("a replay", &log.endpoint.clone(), false).await;
+    log.dry_run("a replay of missed ones", &new, true).await;
+    log.replay("a replay", &log.endpoint.clone(), false).await;
     log.replay("a replay of missed ones", &new, true).await;
     log.costs
 }

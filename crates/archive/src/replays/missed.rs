@@ -88,7 +88,10 @@ async fn routed_positions(
     let Some((last_position, _)) = events.last() else { return Ok(routed) };
     let since_ms = events.iter().map(|(_, event)| event.at_ms).fold(u64::MAX, u64::min);
     let until_ms = events.iter().map(|(_, event)| event.at_ms).fold(0, u64::max) + PARTS_SPAN_MS;
-    let mut queued = view.scan(Key::queued(view.workspace, endpoint).range(), since_ms..until_ms).await?;
+    // A later file can have a further part of these events only if it is not plain.
+    let mut files = view.files.to_vec();
+    files.retain(|file| file.label.positions.start() <= last_position || !file.label.is_plain);
+    let mut queued = view.scan_files(files, Key::queued(view.workspace, endpoint).range(), since_ms..until_ms).await?;
     let mut queued_at: BTreeMap<EventId, BTreeSet<u64>> = BTreeMap::new();
     let mut later = 0;
     while later < OVERTAKING_EVENTS_MAX
