@@ -30,7 +30,9 @@ impl Service {
     /// `None` unless the endpoint is delivering a backlog, and has been measured for long enough.
     #[doc(hidden)]
     pub async fn forecast(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Forecast>, Problem> {
-        let is_sending = matches!(Health::of(endpoint, self).state, HealthState::Ok | HealthState::Paced);
+        // A gentle start lasts for a thousand deliveries, which can take a slow receiver an hour.
+        let is_sending =
+            matches!(Health::of(endpoint, self).state, HealthState::Ok | HealthState::Paced | HealthState::Starting);
         if !is_sending || endpoint.backlog_events == 0 {
             return Ok(None);
         }
