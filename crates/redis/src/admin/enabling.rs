@@ -19,7 +19,7 @@ use super::scripts::{Enable, EnableReply};
 use crate::RedisStore;
 use crate::scans::Scan;
 
-const NEXT_STEP: Enable = Enable { discards: false, limit: 150, unlisted_max: 1_500, continues: true };
+const NEXT_STEP: Enable = Enable { discards: false, limit: 100, unlisted_max: 1_000, continues: true };
 
 /// A discard of at most so many events runs ahead of the budget after this time, so that it ends within its request.
 const HURRIED_EVENTS_MAX: u64 = 100_000;
