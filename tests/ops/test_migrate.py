@@ -323,7 +323,12 @@ class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
 
 class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
     dump, migrations, final_format = FIFTH_WITH_ARCHIVE, [], 6
-    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
+    known_differences = [
+        OWN_VERSION,
+        UNTIL_THE_REQUEST,
+        # A resent copy of this event waits. The release listed the event as dropped until the copy's first attempt.
+        r"outages-example-80/events\S* (body )?data 16 deliveries 0\b",
+    ]
 
 
 class OnADump(unittest.TestCase):
