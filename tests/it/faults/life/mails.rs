@@ -34,8 +34,11 @@ impl Life {
             let refused = truth.published.iter().filter(was_refused).count();
             let missing = truth.published.iter().filter(|id| truth.accepted_as(id).is_none()).count();
             for (subject, text) in self.mails_to(tenant) {
-                let is_filling = self.site.has_borrowed && subject.contains("filling up");
-                assert!(has_failed || is_filling, "the receiver of w{tenant} has always worked: {subject}");
+                let is_of_borrowing = subject.contains("filling up") || subject.contains("disabled manually");
+                assert!(
+                    has_failed || self.site.has_borrowed && is_of_borrowing,
+                    "the receiver of w{tenant} has always worked: {subject}"
+                );
                 assert!(text.contains(&truth.endpoint), "it is about another endpoint: {text}");
                 assert!(lost_in(&text).unwrap_or(0) <= missing as u64, "only {missing} are missing: {text}");
                 let dropped: usize = between(&text, "Dropped: ", " ").next().map_or(0, |count| count.parse().unwrap());
