@@ -170,13 +170,13 @@ local function share_body(partition, body, uses, id)
   return partition.last_body
 end
 
--- Adds an event with the next number to a lane. `rest` is its metadata behind that number.
+-- Adds an event with the next number to a lane. `rest` is its metadata behind that number and the time.
 local function push(target, position, bytes, rest, body)
   local endpoint, elements = target.endpoint, target.elements
   endpoint.last_seq, target.bytes = endpoint.last_seq + 1, target.bytes + bytes
   endpoint.events_bound, endpoint.bytes_bound = endpoint.events_bound + 1, endpoint.bytes_bound + bytes
   target.last_seq_text = decimal(endpoint.last_seq)
-  local metadata = target.last_seq_text .. rest
+  local metadata = target.last_seq_text .. ' ' .. now_text .. ' ' .. rest
   if elements then
     local count = #elements
     elements[count + 1], elements[count + 2] = metadata, body
@@ -227,10 +227,10 @@ local function append_event(position)
   if seen[digest] == '' or seen[digest] == content then return APPEND_DUPLICATE end
   if seen[digest] then return APPEND_CONFLICT end
   if #its_targets == 1 then
-    push(its_targets[1], position, bytes, ' ' .. now_text .. ' ' .. metadata, body)
+    push(its_targets[1], position, bytes, metadata, body)
   elseif #its_targets > 1 then
     body_id = share_body(workspace.partition, body, #its_targets, body_id)
-    local rest = ' ' .. now_text .. ' ' .. metadata .. ' ' .. body_id
+    local rest = metadata .. ' ' .. body_id
     for i = 1, #its_targets do
       its_targets[i].endpoint.shares_bodies = 1
       push(its_targets[i], position, bytes, rest, '')
