@@ -140,7 +140,10 @@ impl Archive {
         // A hole after the period matters if its erasures have hidden records.
         let has_hidden = progress.loss.is_some();
         for hole in &coverage.lost_records {
-            if !hole.is_accepted && (has_hidden || hole.period.touches(&bounds.period)) {
+            // A store that never wrote these files does not know how far back they should reach.
+            let may_have_expired = status.trims == 0
+                && listing.files.iter().all(|file| hole.positions.end <= *file.label.positions.start());
+            if !hole.is_accepted && !may_have_expired && (has_hidden || hole.period.touches(&bounds.period)) {
                 progress.loss = Some(self.error_of_hole(status, hole));
             }
         }

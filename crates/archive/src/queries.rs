@@ -186,8 +186,21 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     Ok(found)
 }
 
+/// A view with all that was recorded under an endpoint's numbers above `after`.
+async fn since_number<'a>(view: &View<'a>, endpoint: &EndpointId, after: u64) -> Result<View<'a>> {
+    for part in view.newest_parts(endpoint, &(0..u64::MAX)).await? {
+        // Events are queued in the order of their numbers, and nothing is recorded of an event before that.
+        let up_to_first = Key::queued(view.workspace, endpoint).between(0..after.saturating_add(2));
+        if part.scan(up_to_first, 0..u64::MAX).await?.next().await?.is_some() {
+            return Ok(part);
+        }
+    }
+    Ok(view.clone())
+}
+
 async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize) -> Result<(Vec<PastEvent>, bool)> {
-    let mut ends = view.scan(Key::ends(view.workspace, endpoint).above(after), 0..u64::MAX).await?;
+    let part = since_number(&view, endpoint, after).await?;
+    let mut ends = part.scan(Key::ends(view.workspace, endpoint).above(after), 0..u64::MAX).await?;
     let mut events: Vec<PastEvent> = Vec::new();
     while let Some(entry) = ends.next().await? {
         let record = entry.end()?;

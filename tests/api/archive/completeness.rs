@@ -13,6 +13,7 @@ promises! {
     a_neighbour_s_large_events_leave_a_workspace_s_log_whole,
     a_deliverer_without_the_newest_file_writes_only_if_no_other_one_does,
     attempts_are_incomplete_where_a_gap_may_have_had_some,
+    pages_from_the_newest_files_leave_out_no_attempt_and_no_number,
 }
 
 /// An endpoint with the events `h0-0` to `h3-0`, each in the file of its hour.
@@ -244,4 +245,40 @@ async fn a_deliverer_without_the_newest_file_writes_only_if_no_other_one_does(ki
     assert!(it.failures().pop().unwrap().contains("correct RECADERO_ARCHIVE_URL"));
     assert!(it.archive.clean(&|_| {}).await.is_err(), "cleaning a copy does not clean the archive");
     assert!(it.after(SECOND).await.has_text("next-0").await);
+}
+
+#[tokio::test]
+async fn an_export_with_an_empty_store_fails_for_a_missing_file_but_not_for_an_expired_one() {
+    let (mut it, _) = with_four_files(StoreKind::Memory).await;
+    it.deliver_new(&it.endpoint().await, names("h4", 0..1)).await;
+    let files = it.after(SECOND).await.objects().await;
+    it.restart_with_retention(3 * HOUR).await;
+    it.keep_house().await;
+    assert!(!it.has_text("h1-0").await);
+
+    let mut rescue = Archived::start(StoreKind::Memory).await;
+    rescue.delete("/v1/workspaces/acme").await;
+    rescue.pass(DAY);
+    rescue.restart_with_storage(it.snapshot()).await;
+    assert!(rescue.export().await.contains("h2-0"));
+    rescue.delete_object(&files[3].0).await;
+    assert!(!rescue.try_export().await.1);
+}
+
+async fn pages_from_the_newest_files_leave_out_no_attempt_and_no_number(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let mut events = names("e", 0..16);
+    for pair in events.chunks(2) {
+        it.deliver_new(&endpoint, pair.to_vec()).await;
+        it.after(SECOND).await;
+    }
+    it.after(8 * DAY).await;
+    for after in 0..events.len() {
+        assert_eq!(ids(&it.all(&format!("{endpoint}/sequence?after={after}")).await), &events[after..]);
+    }
+    events.reverse();
+    for limit in [1, 3, 7, 8, 9] {
+        assert_eq!(ids(&it.all(&format!("{endpoint}/attempts?limit={limit}")).await), events);
+    }
 }

@@ -21,22 +21,23 @@ const FEW_FILES: usize = 3;
 const EVENTS_PER_SMALL_FILE: usize = 200;
 
 /// Reads that open only the files around their rows.
-const NEARBY_READS: [&str; 6] = [
+const NEARBY_READS: [&str; 9] = [
     "/v1{log}?limit=100",
     "/v1{log}?limit=100&order=asc",
     "/v1{log}?event_type=message.sent",
     "/v1{log}?contains=paid",
     "/v1{log}/{recent}",
+    "/v1{endpoint}/attempts?limit=500",
+    "/v1{endpoint}/attempts?outcome=failed",
+    "/v1{endpoint}/sequence?limit=500&after={recent_number}",
     "/console{log}",
 ];
 
 /// Reads that may open every file, because the name of a file does not say which ids, contacts and numbers it has.
-const INDEXED_READS: [&str; 16] = [
+const INDEXED_READS: [&str; 14] = [
     "/v1{log}/{id}",
     "/v1{log}?contact_id={id}&payloads=true",
     "/v1{endpoint}/events/{id}",
-    "/v1{endpoint}/attempts?limit=500",
-    "/v1{endpoint}/attempts?outcome=failed",
     "/v1{endpoint}/attempts?event_id={id}",
     "/v1{endpoint}/attempts?contact_id={id}",
     "/v1{endpoint}/sequence?limit=500",
@@ -123,6 +124,7 @@ impl Log {
                 .replace("{log}", "/workspaces/acme/events")
                 .replace("{endpoint}", self.endpoint.trim_start_matches("/v1"))
                 .replace("{id}", &self.events[self.sample])
+                .replace("{recent_number}", &(self.events.len() - 500).to_string())
                 .replace("{recent}", &self.events[self.events.len() - 11]);
             self.begin().await;
             if path.starts_with("/console") {

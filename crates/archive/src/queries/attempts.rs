@@ -23,7 +23,38 @@ struct Candidates<'a> {
     lowest: Option<u64>,
 }
 
+struct Page {
+    found: ArchivedAttempts,
+    /// The time of the last row that was examined.
+    examined_ms: u64,
+}
+
+impl Page {
+    /// Adds what may be missing.
+    async fn check(self, view: &View<'_>, query: &AttemptQuery<'_>) -> Result<ArchivedAttempts> {
+        let mut since_ms = query.period.start.max(view.kept_since_ms());
+        if self.found.examined_until.is_some() {
+            since_ms = since_ms.max(self.examined_ms);
+        }
+        let gap = view.completeness(&(since_ms..query.period.end)).await?.gaps.pop();
+        Ok(ArchivedAttempts { gap, is_incomplete: view.passed_over.has_any(), ..self.found })
+    }
+}
+
 pub async fn list(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_>) -> Result<ArchivedAttempts> {
+    // The attempts of one event seldom fill a page.
+    if query.event.is_none() {
+        for part in view.newest_parts(endpoint, &query.period).await? {
+            let page = page(&part, endpoint, query).await?;
+            if page.found.examined_until.is_some() {
+                return page.check(&view, query).await;
+            }
+        }
+    }
+    page(&view, endpoint, query).await?.check(&view, query).await
+}
+
+async fn page(view: &View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_>) -> Result<Page> {
     let mut found = ArchivedAttempts::default();
     let mut examined = 0;
     let mut examined_ms = 0;
@@ -31,8 +62,8 @@ pub async fn list(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_
     'page: loop {
         let before = found.examined_until.or(query.before).unwrap_or(u64::MAX);
         let Candidates { mut rows, lowest } = match query.index {
-            Some(index) if query.event.is_none() => indexed(&view, endpoint, query, index, before, count).await?,
-            _ => Candidates { rows: unindexed(&view, endpoint, query, before).await?, lowest: None },
+            Some(index) if query.event.is_none() => indexed(view, endpoint, query, index, before, count).await?,
+            _ => Candidates { rows: unindexed(view, endpoint, query, before).await?, lowest: None },
         };
         while let Some(entry) = rows.next().await? {
             let is_full = examined >= EXAMINED_ATTEMPTS_MAX || found.rows.len() >= query.limit;
@@ -54,12 +85,7 @@ pub async fn list(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_
         }
         count = FETCHED_ROWS_MAX;
     }
-    let mut since_ms = query.period.start.max(view.kept_since_ms());
-    if found.examined_until.is_some() {
-        since_ms = since_ms.max(examined_ms);
-    }
-    found.gap = view.completeness(&(since_ms..query.period.end)).await?.gaps.pop();
-    Ok(ArchivedAttempts { is_incomplete: view.passed_over.has_any(), ..found })
+    Ok(Page { found, examined_ms })
 }
 
 /// All rows below a number, or those of the query's event.

@@ -8,19 +8,22 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use recadero_core::ids::EventId;
+use recadero_core::ids::{EndpointId, EventId};
 use tokio::sync::Semaphore;
 
 use super::View;
 use super::walk::{FIRST_FILES, GROWTH};
 use crate::entries::{Key, position_of};
 use crate::error::Result;
-use crate::files::last_position;
+use crate::files::{last_position, overlapping};
 use crate::table::{Entry, OPENED_AT_ONCE};
 
 /// Lookups without natural neighbours are divided into at most this many batches, of at least so many.
 const BATCHES_MAX: usize = 8;
 const BATCH_LOOKUPS_MIN: usize = 8;
+
+/// The number of files in which an endpoint's newest rows are looked for first. It may have none in some of them.
+const NEWEST_FILES: usize = 4;
 
 /// Keys, and when their entries were recorded. The keys of two lookups are the same or apart.
 #[derive(Clone)]
@@ -83,6 +86,31 @@ impl View<'_> {
             }
             count = count.saturating_mul(GROWTH);
         }
+    }
+
+    /// Views of the tail and of more and more of a period's newest files, but never of all. The other files have only lower
+    /// numbers of the endpoint's attempts and events. There is no such view if the endpoint may have used a number twice.
+    pub async fn newest_parts(&self, endpoint: &EndpointId, period: &Range<u64>) -> Result<Vec<Self>> {
+        let mut groups = overlapping(&self.files);
+        groups.retain(|group| group.iter().any(|file| file.label.touches(period)));
+        let mut parts = Vec::new();
+        if groups.len() <= NEWEST_FILES || self.status.set_back_ms >= self.kept_since_ms() {
+            return Ok(parts);
+        }
+        let endpoint = self.archive.parts.store.endpoint(self.workspace, endpoint).await?;
+        if endpoint.is_none_or(|endpoint| endpoint.config.has_restored_id) {
+            return Ok(parts);
+        }
+        let mut count = NEWEST_FILES;
+        while count < groups.len() {
+            let first = groups.len() - count;
+            // Files that were written after the tail was read can have later records than it, and cannot be left out.
+            if last_position(groups[first - 1]) <= self.tail.start.position {
+                parts.push(Self { files: groups[first..].concat().into(), ..self.clone() });
+            }
+            count *= GROWTH;
+        }
+        Ok(parts)
     }
 
     /// Finds all entries of the lookups. The caller applies the privacy.
