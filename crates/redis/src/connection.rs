@@ -31,6 +31,7 @@ pub(crate) mod scripts;
 mod sentinel;
 mod server;
 pub(super) mod server_checks;
+mod server_time;
 mod silent_primaries;
 mod slots;
 mod subscription;

@@ -3,7 +3,7 @@
 //! A scan is a series of short scripts. Each millisecond that Redis spends on them adds ten to a debt, which passing time pays
 //! off. The next step waits while the debt exceeds an allowance. The debts are stored in Redis, so all processes share them.
 //!
-//! Each [`Scan`] has its own debt, and those in debt divide the budget equally. So searches cannot starve an erasure.
+//! Each [`Scan`] has its own debt, and those that run divide the budget equally. So searches cannot starve an erasure.
 //!
 //! Rejected: timing the round trip, which charges for the network and for other clients; and a price per event, which fits
 //! only one machine.
@@ -29,6 +29,8 @@ use crate::scripts::arguments::Key;
 const PARTS: u32 = 10;
 /// The debt that causes no wait.
 const ALLOWANCE: Duration = Duration::from_secs(3);
+/// The same for erasures, which go through all endpoints of a workspace.
+const ERASURE_ALLOWANCE: Duration = Duration::from_secs(10);
 /// The debt up to which a [`Scan::Move`] only pauses for twice the time of each step, and the longest such pause.
 const MOVE_ALLOWANCE: Duration = Duration::from_secs(50);
 const MOVE_PAUSE_MAX: Duration = Duration::from_millis(15);
@@ -56,7 +58,11 @@ impl Scan {
     const COUNT: usize = Self::Move as usize;
 
     fn allowance(self) -> Duration {
-        if self == Self::Move { MOVE_ALLOWANCE } else { ALLOWANCE }
+        match self {
+            Self::Search | Self::List | Self::Discard => ALLOWANCE,
+            Self::Erasure => ERASURE_ALLOWANCE,
+            Self::Move => MOVE_ALLOWANCE,
+        }
     }
 
     /// The wait after steps that took Redis the time `used`.

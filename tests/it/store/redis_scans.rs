@@ -121,6 +121,9 @@ async fn a_discard_outlives_its_process_and_none_of_its_events_is_sent() {
     let listed = fixture.store.dropped_span(&ws("w"), &ep("ep_a"), 0..u64::MAX, None, 500).await.unwrap().events;
     assert_eq!(listed, (EVENTS - LISTED + 1..=EVENTS).map(|seq| ev(&format!("e{seq}"))).collect::<Vec<_>>());
     assert_eq!(fixture.partition_stats().await.backlog_events, 0);
+    fixture.advance(MINUTE);
+    fixture.run_maintenance().await;
+    assert_eq!(fixture.store.take_overflowed(), EVENTS - LISTED);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -54,6 +54,9 @@ local function drop_unlisted(lane, end_seq)
   clear_head(lane)
   if lane.waiting_events == 0 then set_state(lane, IDLE) end
   count_drops(endpoint, 'discarded', count)
+  local list = dropped_list(endpoint)
+  list.overflowed = list.overflowed + count
+  save_dropped_list(endpoint)
   return count
 end
 

@@ -8,16 +8,11 @@ use redis::{Cmd, ErrorKind, ServerErrorKind, Value};
 
 use super::client::Connection;
 use super::error::store_error;
-use crate::reply::{array_of, number};
+use super::server_time::{READ_TIME, ServerTime};
+use crate::reply::array_of;
 use crate::scripts::arguments::{Context, Inputs};
 use crate::scripts::replies::Reply;
 use crate::scripts::{Call, Script};
-
-/// Returns the server's time in microseconds. Unlike the command `TIME`, a script can have a key, which selects the node.
-const READ_TIME: &str = "#!lua flags=no-writes\nlocal time = redis.call('TIME') return time[1] * 1000000 + time[2]";
-
-/// The most that one call adds to a meter. A longer time comes from a pause of the server or a step of its clock.
-const METERED_US_MAX: u64 = 50_000;
 
 /// A script with its keys and arguments. `R` is its reply.
 pub struct ScriptCall<R> {
@@ -62,8 +57,7 @@ impl RawCall {
         }
     }
 
-    /// Also adds the time that the server takes to a meter. The clock is read by commands before and behind the script, because
-    /// it stands still within a script from Redis 7.2 on.
+    /// Also adds the time that the server takes to a meter.
     pub async fn run_metered(&self, connection: &mut Connection, meter: &AtomicU64) -> Result<Value> {
         let mut time = redis::cmd("EVAL");
         time.arg(READ_TIME).arg(1).arg(self.inputs.keys.first());
@@ -73,7 +67,7 @@ impl RawCall {
             Err(error) if error.kind() == ErrorKind::Server(ServerErrorKind::NoScript) => self.run(connection).await,
             replies => {
                 let [before, reply, after] = array_of(Value::Array(replies.map_err(store_error)?))?;
-                meter.fetch_add(number(after)?.saturating_sub(number(before)?).min(METERED_US_MAX), Ordering::Relaxed);
+                meter.fetch_add(ServerTime::read(after)?.used_us_since(ServerTime::read(before)?), Ordering::Relaxed);
                 Ok(reply)
             }
         }

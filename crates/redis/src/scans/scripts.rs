@@ -10,7 +10,7 @@ declare_scripts! {
         /// The number of the kind, from 1, and how many there are.
         kind: usize,
         kinds: usize,
-        /// What is added to its debt if no other kind has any.
+        /// What is added to its debt if no other kind runs.
         price_ms: u64,
         debt_ms_max: u64,
     } -> u64;
