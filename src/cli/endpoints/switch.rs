@@ -74,10 +74,17 @@ pub async fn enable(options: Enable) -> anyhow::Result<()> {
     let (workspace, endpoint) = options.workspace.as_ref().zip(options.endpoint.as_ref()).context("no endpoint")?;
     let path = format!("{}/enable", endpoint_path(workspace, endpoint));
     let endpoint: Record = client.post(&path, &json!({"backlog": options.backlog})).await?;
-    if options.backlog == "discard" && endpoint.text("status") == "disabled" {
-        eprintln!("the backlog is still being discarded; the endpoint is enabled when that ends");
-    }
+    note_discard(&endpoint, options.backlog == "discard");
     report(endpoint, workspace, options.json)
+}
+
+fn note_discard(endpoint: &Record, discards: bool) {
+    if discards && endpoint.text("status") == "disabled" {
+        eprintln!(
+            "the backlog of {} is still being discarded; the endpoint is enabled when that ends",
+            endpoint.text("id")
+        );
+    }
 }
 
 async fn enable_all(client: &Client, options: &Enable, since_ms: u64) -> anyhow::Result<()> {
@@ -100,6 +107,7 @@ async fn enable_all(client: &Client, options: &Enable, since_ms: u64) -> anyhow:
         match enable_unless_changed(client, &endpoint_path(&workspace, &id), &options.backlog, since_ms).await {
             Ok(Some(endpoint)) => {
                 enabled += 1;
+                note_discard(&endpoint, options.backlog == "discard");
                 report(endpoint, &workspace, options.json)?;
             }
             Ok(None) => eprintln!("{workspace}/{id}: left as it is, because it has changed since it was listed"),

@@ -78,7 +78,8 @@ impl Service {
             enabled = Enabled { restored: count, left, gone, ..enabled };
         }
         let discard = backlog == Backlog::Discard;
-        let enabling = self.store.enable_within(workspace, endpoint, discard, scan_time_left()).await?;
+        let time_left = if discard { begin_scan() } else { scan_time_left() };
+        let enabling = self.store.enable_within(workspace, endpoint, discard, time_left).await?;
         let Enabling { switched, is_pending } = enabling.ok_or_else(Problem::no_endpoint)?;
         enabled.is_pending = is_pending;
         enabled.discarded = switched.discarded;
@@ -101,7 +102,8 @@ impl Service {
     ) -> Result<u64, Problem> {
         let before = self.entitled_endpoint(workspace, endpoint).await?;
         let enabled_already = || {
-            let detail = "the endpoint is enabled already, so nothing was removed; after is for a disabled endpoint";
+            let detail = "the endpoint is enabled already or is discarding its backlog, so nothing was removed; after is for a \
+                          disabled endpoint";
             Problem::new(Code::Conflict, detail)
         };
         if before.disabled.is_none() {

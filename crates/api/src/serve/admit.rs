@@ -59,9 +59,9 @@ tokio::task_local! {
     static ADMITTED: Admitted;
 }
 
-/// The time that the current request has left for scans.
+/// The time that the current request has left for scans. A call of the library has no limit.
 pub(crate) fn scan_time_left() -> Duration {
-    SCAN_TIME_MAX.saturating_sub(ADMITTED.try_with(|request| request.arrived_at.elapsed()).unwrap_or_default())
+    ADMITTED.try_with(|request| SCAN_TIME_MAX.saturating_sub(request.arrived_at.elapsed())).unwrap_or(Duration::MAX)
 }
 
 /// Lets the client's next request begin, because the store paces the rest of this one. Returns the time that is left for it.

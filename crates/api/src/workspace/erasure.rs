@@ -25,7 +25,7 @@ use utoipa::ToSchema;
 
 use crate::request::page::Params;
 use crate::request::path::ContactPath;
-use crate::serve::admit::scan_time_left;
+use crate::serve::admit::{begin_scan, scan_time_left};
 use crate::{Code, Problem, Service, audit};
 
 /// The number of steps that a request may take. An endpoint with little data takes one.
@@ -168,7 +168,8 @@ impl Service {
             let started = from.as_ref().filter(|_| part == start);
             let mut next = Some(started.map(|from| from.position).unwrap_or_default());
             while let Some(position) = next {
-                if steps == steps_max || steps > 0 && scan_time_left().is_zero() {
+                let time_left = if position == ErasurePosition::default() { scan_time_left() } else { begin_scan() };
+                if steps == steps_max || steps > 0 && time_left.is_zero() {
                     next_cursor = Some(Cursor { endpoint: endpoint.id.clone(), spelling, position }.encode());
                     break 'endpoints;
                 }
