@@ -69,7 +69,7 @@ class Options(unittest.TestCase):
         table = contract("configuration").split("\n## Preset\n")[1].split("\n## ")[0]
         variables = set(re.findall(r"^\| .* \| `(RECADERO_\w+)` \|", table, re.M))
         set_by_preset = {name for name, (variable, _) in options().items() if variable in variables}
-        self.assertEqual(len(set_by_preset), 10)
+        self.assertEqual(len(set_by_preset), 11)
         # A URL can be in `secrets` or `config`, so it has no default in either.
         for name in set(config) - set(secrets):
             value = config[name]
