@@ -3,11 +3,12 @@
 use recadero::store::records::ResendFrom;
 use recadero::store::seek::Seek;
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::settings::policy::Policy;
 
 use crate::store::backends::Open;
-use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, lane, ws};
+use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, ev, failed, lane, ws};
 
 promises! {
     the_owner_is_warned_at_the_first_drop_and_then_at_most_once_a_day,
@@ -15,6 +16,8 @@ promises! {
     there_is_no_warning_of_events_that_were_discarded_or_recovered,
     the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once,
     a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_and_at_the_first_loss,
+    a_burst_that_fills_a_backlog_and_loses_events_causes_one_warning,
+    a_dropped_event_is_lost_to_another_with_its_id_but_not_to_its_own_copy,
 }
 
 /// Runs maintenance, and returns the warnings that are then mailed, with their counts.
@@ -103,4 +106,48 @@ async fn a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_a
         fixture.publish_for_contact(&format!("second-{number}"), 1).await;
     }
     assert_eq!(warnings(&fixture).await, [("behind".to_owned(), Some(4))], "a new backlog has its own warning");
+}
+
+async fn a_burst_that_fills_a_backlog_and_loses_events_causes_one_warning(open: &Open) {
+    let mut policy = Policy::default();
+    (policy.limits.backlog_events, policy.limits.dropped_events) = (1, 2);
+    let fixture = StoreFixture::open_with(open, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.disable("ep_a").await;
+    for number in 0..6 {
+        fixture.publish_for_contact(&format!("e{number}"), 1).await;
+        fixture.advance(SECOND / 4);
+    }
+    fixture.advance(2 * SECOND);
+    assert_eq!(lost(&fixture).await, 3);
+    assert_eq!(warnings(&fixture).await, [("dropped".to_owned(), None)]);
+}
+
+async fn a_dropped_event_is_lost_to_another_with_its_id_but_not_to_its_own_copy(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.publish_for_contact("e", 1).await;
+    fixture.deliver_all().await;
+    for _ in 0..2 {
+        fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Kept, &[ev("e")]).await.expect("resend");
+        drop_head(&fixture).await;
+    }
+    assert_eq!(lost(&fixture).await, 0);
+
+    for expected in 0..3 {
+        fixture.advance(2 * fixture.policy.limits.dedupe_window);
+        fixture.publish_for_contact("reused", 1).await;
+        drop_head(&fixture).await;
+        assert_eq!(lost(&fixture).await, expected);
+    }
+    assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 2);
+}
+
+async fn drop_head(fixture: &StoreFixture) {
+    let mut commit = fixture.commit_of(&fixture.lease(&lane("ep_a")).await, failed());
+    commit.next = AfterFailure::Drop;
+    fixture.commit(&commit).await;
+}
+
+async fn lost(fixture: &StoreFixture) -> u64 {
+    fixture.store.loss(&ws("w"), &ep("ep_a")).await.expect("loss").map_or(0, |loss| loss.events)
 }

@@ -259,6 +259,7 @@ impl EndpointState {
         push_bounded(&mut self.drops, past, operation.policy.limits.log_events);
         let is_kept = reason != DropReason::BacklogBytes && !event.is_erased();
         if is_kept {
+            self.lose_displaced(seq, &event, operation);
             self.dropped_list.push(seq, event, reason, operation.now_ms);
             while self.dropped_list.count() > operation.policy.limits.dropped_events {
                 self.delete_oldest_dropped(operation);

@@ -12,11 +12,24 @@ impl EndpointState {
     pub fn delete_oldest_dropped(&mut self, operation: &mut Operation<'_>) -> bool {
         let Some(seq) = self.dropped_list.first_seq() else { return false };
         self.dropped_list.overflowed += u64::from(!operation.is_eviction);
+        self.lose_dropped(seq, operation);
+        true
+    }
+
+    /// The dropped list has one entry for each id, so it loses another event with the id of one that enters it.
+    pub fn lose_displaced(&mut self, seq: u64, event: &QueuedEvent, operation: &mut Operation<'_>) {
+        if let Some(listed) = self.dropped_list.drop_of(&event.id)
+            && self.dropped_list.original_seq(&event.id) != event.original_seq.or(Some(seq))
+        {
+            self.lose_dropped(listed.seq, operation);
+        }
+    }
+
+    fn lose_dropped(&mut self, seq: u64, operation: &mut Operation<'_>) {
         if let Some(event) = self.dropped_list.lose(seq) {
             self.count_lost(seq, &event, operation.now_ms);
             self.warn_of_loss(operation);
         }
-        true
     }
 
     /// Deletes the dropped events that have expired. Their owner was warned beforehand.

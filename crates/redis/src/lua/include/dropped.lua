@@ -6,7 +6,7 @@
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
 --@include queue outbox dropped_list drop_warnings backlog_warnings loss journal
 --@records drop requeued
---@constants RECORDS_COPIES_MARK
+--@constants ORIGINAL_SEQ_PREFIX RECORDS_COPIES_MARK
 
 -- Takes an event out of the dropped list. Returns its metadata and body, or nil.
 local function remove_from_dropped(endpoint, id)
@@ -49,8 +49,18 @@ local function delete_oldest_dropped(endpoint)
   lose_dropped(endpoint, call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1])
 end
 
+-- Returns the number that an event had first.
+local function original_seq_of(event)
+  return tonumber(string.match(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '(%d+)')) or event.seq
+end
+
+-- The list has one entry for each id. An event takes the place of its own copy, or of another event, which is then lost.
 local function add_dropped(endpoint, event, metadata, body, reason)
-  delete_dropped(endpoint, event.id)
+  local listed = call('HGET', endpoint.dropped, event.id)
+  if listed then
+    local is_same = original_seq_of(read_metadata(metadata_of_dropped(listed))) == original_seq_of(event)
+    if is_same then delete_dropped(endpoint, event.id) else lose_dropped(endpoint, event.id) end
+  end
   call('HSET', endpoint.dropped, event.id, make_dropped_event(now, reason, metadata))
   if event.body_id == NO_SHARED_BODY then call('HSET', endpoint.dropped_bodies, event.id, body) end
   call('ZADD', endpoint.dropped_by_number, event.seq, event.id)

@@ -8,11 +8,6 @@ local function newest_lanes(endpoint)
   return lanes_by_generation(endpoint)[generations[#generations].number]
 end
 
--- Returns the number that an event had first.
-local function original_seq_of(event)
-  return tonumber(string.match(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '(%d+)')) or event.seq
-end
-
 -- Appends an event with a new number, and marks it as resent. It keeps the number that it had first. Returns its metadata
 -- from `bytes` on.
 local function push_again(targets, metadata, body)
