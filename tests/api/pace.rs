@@ -133,6 +133,7 @@ async fn an_endpoint_says_from_its_measured_speeds_whether_it_catches_up(kind: S
         assert!(health["detail"].as_str().unwrap().ends_with(detail), "{health}");
         let page = browser.get(&path.replace("/v1", "/console")).await.text;
         assert!(page.contains(sentence), "{page}");
+        assert_eq!(page.contains("not delivered fast enough</h2>"), catch_up.is_none(), "{page}");
     }
     service.post(&format!("{path}/disable"), "").await;
     assert!(service.get(&path).await.body["health"].get("forecast").is_none());

@@ -107,13 +107,16 @@ impl Live {
         let mut events = events.map_or(Vec::new(), |page| page.rows);
         let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
         contacts::complete(service, page, (&at, endpoint), &mut events).await?;
-        let story = Story::tell(service, page, workspace, endpoint, state).await?;
+        let mut story = Story::tell(service, page, workspace, endpoint, state).await?;
         let undelivered = Undelivered { lost: story.lost_events(), ..Undelivered::of(endpoint, service.now_ms()) };
         let figures = Figures::new(texts, path.clone(), undelivered);
         let delay = match service.forecast(workspace, endpoint).await? {
             Some(forecast) => Some(Delay::measured(texts, &health, forecast)),
             None => Delay::of(texts, &health),
         };
+        if delay.as_ref().is_some_and(|delay| delay.is_warning) {
+            story.tell_behind();
+        }
         Ok(Self {
             texts,
             state,

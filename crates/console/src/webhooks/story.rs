@@ -32,6 +32,8 @@ pub struct Story {
     texts: &'static Texts,
     state: State,
     title: String,
+    /// Whether the headline says that the webhook works, but does not catch up.
+    is_behind: bool,
     /// The last attempt, if it has failed.
     failure: Option<Failure>,
     /// What else the owner should know, such as what happens next.
@@ -96,6 +98,7 @@ impl Story {
             texts: page.texts,
             state,
             title: String::new(),
+            is_behind: false,
             failure: Failure::of_last_attempt(service, page, &path, endpoint).filter(|_| is_about_failure),
             facts: Vec::new(),
             times: Vec::new(),
@@ -119,6 +122,14 @@ impl Story {
             story.actions.clear();
         }
         Ok(story)
+    }
+
+    /// Says that the webhook does not catch up, unless the headline names another problem.
+    pub fn tell_behind(&mut self) {
+        if self.state == State::Healthy {
+            self.texts.overview.behind.clone_into(&mut self.title);
+            self.is_behind = true;
+        }
     }
 
     /// The number of lost events that it tells of.

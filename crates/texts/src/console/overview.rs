@@ -16,6 +16,7 @@ texts! {
         }
         send_test { en: "Send a test", es: "Enviar una prueba" }
         healthy { en: "Events are being delivered", es: "Los eventos se entregan con normalidad" }
+        behind { en: "Events are not delivered fast enough", es: "Los eventos no se entregan lo bastante rápido" }
         /// The webhook works, but has dropped events.
         missing(dropped: u64) {
             en: format!("Your server is missing {}", En.events(dropped)),
