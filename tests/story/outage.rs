@@ -23,9 +23,6 @@ impl Owner {
     pub async fn long_outage(&mut self) {
         self.repair().await;
         self.replay_dropped(false, "2020-01-01").await;
-        // The replay leaves the dropped copies of delivered events, whose loss would be counted too.
-        self.post("/recover", json!({"since": "2020-01-01"})).await;
-        self.until_idle().await;
         self.post("/disable", json!({})).await;
         self.enable("deliver").await;
         let status = self.one_of(&[422, 503]);

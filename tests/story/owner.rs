@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::checks::{self, Findings, FrontEnds, Truth, between, id_of, words};
+use crate::checks::{self, Findings, FrontEnds, Truth, between, id_of, number_of, words};
 use crate::receivers::Behaviour;
 use crate::reused_id::DEDUPE_WINDOW;
 use crate::site::Site;
@@ -30,10 +30,6 @@ pub struct Owner {
     /// The options and the steps so far.
     pub diary: Vec<String>,
     pub has_preset: bool,
-    /// Whether the store's log is large enough for all attempts.
-    keeps_all_attempts: bool,
-    /// Whether it also keeps the payloads of many events.
-    pub keeps_all_records: bool,
     /// The events that the owner has skipped or discarded, with the index of their endpoint.
     pub given_up: BTreeSet<(usize, String)>,
     /// The index of the endpoint that the steps are about.
@@ -129,15 +125,12 @@ impl Owner {
         }
         // The archive begins in the background.
         sleep(Duration::from_secs(5)).await;
-        let keeps_all_attempts = options.contains(&("log-events", "5000"));
         let findings = Findings::default();
         Self {
             site,
             findings,
             diary,
             has_preset,
-            keeps_all_attempts,
-            keeps_all_records: keeps_all_attempts && options.contains(&("log-payloads", "50")),
             given_up: BTreeSet::new(),
             at: 0,
             endpoints,
@@ -277,6 +270,7 @@ impl Owner {
     /// Replays the dropped events of an idle endpoint whose receiver works.
     pub async fn replay_dropped(&mut self, from_archive: bool, since: &str) {
         let before = self.truth();
+        let sequence = self.site.rows(&before.route("/sequence")).await;
         let mut request = json!({"archive": from_archive, "filter": {"state": "dropped", "since": since}});
         request["dry_run"] = json!(true);
         let counted = self.site.change("POST", &before.route("/replay"), request.clone()).await.unwrap();
@@ -286,8 +280,10 @@ impl Owner {
         let replay = self.site.json(&before.route("/replay")).await;
         let sent = self.truth().requests.split_off(before.requests.len());
         for request in &sent {
-            // The store sends a dropped copy if the event's delivery has left its log.
-            let was_missing = before.accepted_as(&request.id).is_none() || !from_archive && !self.keeps_all_attempts;
+            // The dropped list also has the dropped copies of delivered events.
+            let newest = sequence.iter().filter(|entry| id_of(entry) == request.id).map(number_of).max();
+            let accepted = before.accepted_as(&request.id);
+            let was_missing = accepted.is_none() || !from_archive && (newest.is_none() || accepted < newest);
             self.findings.expect(ONLY_DROPPED, was_missing, || format!("{request:?}"));
         }
         let evidence =

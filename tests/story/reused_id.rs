@@ -43,6 +43,7 @@ impl Owner {
 
     async fn send_an_edition_again(&mut self, latest: u64, since: &str) {
         let before = self.editions();
+        let was_listed = self.site.rows(&self.truth().route("/dropped")).await.iter().any(|it| id_of(it) == ID);
         let from_archive = self.truth().has_archive && self.one_of(&[true, false]);
         let state = self.one_of(&[None, Some("dropped"), Some("delivered")]);
         if state.is_some() {
@@ -55,8 +56,8 @@ impl Owner {
             let had_arrived = before.contains(&(edition, 200));
             let (promise, is_kept) = match state {
                 None => ("a resend by id sends the latest event", edition == latest),
-                // Once the payload of a copy is gone, the store cannot tell whose copy was delivered.
-                Some("dropped") => (ONLY_DROPPED, !had_arrived || !from_archive && !self.keeps_all_records),
+                // The dropped list also has the dropped copies of delivered events.
+                Some("dropped") => (ONLY_DROPPED, !had_arrived || !from_archive && was_listed),
                 Some(_) => ("a replay of delivered events sends no other", had_arrived),
             };
             self.findings.expect(promise, is_kept, || format!("edition {edition} after {before:?}"));

@@ -136,7 +136,7 @@ fn ask(
         Breadcrumb { name: list_name.to_owned(), path: Some(list.clone()) },
     ]);
     let mut sentences = vec![selection.describe(texts), texts.replay.left_out.to_owned()];
-    if selection.dropped == Some(true) {
+    if selection.dropped == Some(true) && plan.filter.archive {
         sentences.push(texts.replay.delivered_left_out.to_owned());
     }
     if selection.since_ms.is_some() || selection.until_ms.is_some() {

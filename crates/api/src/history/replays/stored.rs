@@ -4,7 +4,6 @@ use std::collections::HashSet;
 
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
-use recadero_core::store::event_state::Origin;
 use recadero_core::store::replays::{ReplayFilter, Selection, StoredCopy};
 
 use crate::{Problem, Service};
@@ -27,10 +26,9 @@ impl Service {
         filter: &ReplayFilter,
     ) -> Result<Selected, Problem> {
         let copies = self.stored_copies(workspace, endpoint).await?;
-        // The log says whether the event of a dropped copy was delivered, and when a kept payload was.
-        let needs_log = |copy: &&StoredCopy| match copy.event.dropped {
-            Some(_) => copy.origin != Origin::NeverResent,
-            None => filter.ended_before_ms.is_some() && filter.matches(&copy.event),
+        // The log says when a kept payload was delivered.
+        let needs_log = |copy: &&StoredCopy| {
+            copy.event.dropped.is_none() && filter.ended_before_ms.is_some() && filter.matches(&copy.event)
         };
         let ids: HashSet<_> = copies.iter().filter(needs_log).map(|copy| copy.event.id.clone()).collect();
         let mut log = Vec::new();

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{ReplayFilter, ResendableEvent};
 use crate::ids::EventId;
 use crate::reporting::notice::DropReason;
-use crate::store::event_state::{Fact, FactsOfId, Origin};
+use crate::store::event_state::{Fact, Origin};
 use crate::store::history::EventState;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::{Attempt, ResendFrom};
@@ -103,18 +103,9 @@ impl Selection {
 /// Selects among the copies with one id. Returns for each event the number of its first matching copy, and whether one is in
 /// the dropped list. That one is then moved, so that it leaves the list.
 fn select(filter: &ReplayFilter, copies: &[&StoredCopy], log: &[&Attempt]) -> Vec<(u64, bool)> {
-    let mut facts = FactsOfId::default();
-    for copy in copies {
-        facts.add(copy.fact(), copy.origin);
-    }
-    for attempt in log {
-        facts.add_attempt(attempt);
-    }
     let matches = |copy: &StoredCopy| {
-        // Without a record of a delivery, a drop counts. An event had better arrive twice than never.
-        let decided = facts.of_event(copy.first_seq(), None).and_then(|fact| fact.state);
         let (state, ended_ms) = match copy.event.dropped {
-            Some((_, at_ms)) if decided == Some(EventState::Delivered) => (EventState::Delivered, at_ms),
+            // Also if its event was delivered: the owner has asked for this copy, and has not got it.
             Some((reason, at_ms)) => (EventState::Dropped(reason), at_ms),
             // A filter treats delivered and skipped events alike.
             None => {
