@@ -14,7 +14,7 @@ use std::sync::atomic::Ordering;
 use async_trait::async_trait;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use recadero_core::memory_pressure::borrowing::Borrower;
+use recadero_core::memory_pressure::borrowing::{Borrower, DROPS_PER_STEP};
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
@@ -37,9 +37,6 @@ use crate::scripts::replies::Reply;
 
 /// The maximum number of events that one script deletes.
 pub(super) const EVENTS_PER_STEP: usize = 1_000;
-
-/// The same for limits and evictions. One step covers all events of an append.
-pub(super) const DROPS_PER_STEP: usize = 300;
 
 /// The steps of a purge that its caller waits for. The others run in the background.
 const PURGE_STEPS_AT_ONCE: usize = 8;

@@ -142,3 +142,26 @@ async fn a_fast_publisher_loses_only_its_own_borrowed_events_and_the_intake_goes
     assert!(waiting > 400 && evicted(&deliverer).await == 0.0, "{waiting}");
     report(&[("events", events.into()), ("kept", waiting.into()), ("pauses of the intake", stops.into())]);
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn endpoints_that_share_their_bodies_lose_only_what_the_shortage_needs() {
+    let (servers, receiver) = (Servers::start(64 * MIB).await, Receiver::ok().await);
+    let process = borrowing(&servers, "20").serve().await;
+    let mut paths = Vec::new();
+    for _ in 0..24 {
+        paths.push(create_disabled(&process, 0, &receiver).await);
+    }
+    servers.publish(0, 0..600).await;
+    until_routed(&process, 600).await;
+    // About 92 % of this are used, so a fifth of the events has to go.
+    let maxmemory = (servers.percent_used().await as usize + 1) * 64 * MIB / 94;
+    servers.redis.cli(&["CONFIG", "SET", "maxmemory", &maxmemory.to_string()]).await;
+    until("the pressure has ended", TIMEOUT, async || servers.percent_used().await <= 80).await;
+    let mut kept = Vec::new();
+    for path in &paths {
+        kept.push(call(&process, "GET", path).await["backlog"]["events"].as_u64().unwrap());
+    }
+    assert!(kept.iter().all(|events| (420..600).contains(events)), "{kept:?}");
+    report(&[("events", 600.into()), ("kept", kept[0].into())]);
+}

@@ -17,6 +17,9 @@ use crate::settings::policy::Limits;
 /// A borrower may hold this many times the limits on events and bytes.
 pub const BORROW_FACTOR: u64 = 50;
 
+/// A step of a trim or an eviction may stop after this many events. One step covers all events of an append.
+pub const DROPS_PER_STEP: usize = 300;
+
 /// An endpoint that is beyond its plain limits.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Borrower {
@@ -59,17 +62,24 @@ pub fn urgent_memory(node: &NodeMemory) -> u64 {
     if critical_bytes((used, max)) > 0 { excess(used, max, SAFE_PERCENT) } else { 0 }
 }
 
-/// Divides memory that has to be freed among borrowers. The workspace with the most loses until it is level with the next,
-/// and so do its endpoints.
+/// Divides memory that has to be freed among borrowers. Returns the bytes of bodies that each one loses.
+///
+/// The workspace with the most memory loses until it is level with the next. Its endpoints are levelled by their bytes, which
+/// are exact: a body that they share is freed only when all have lost it.
 pub fn losses(borrowers: &[Borrower], memory: u64) -> Vec<(&Borrower, u64)> {
     let mut workspaces = BTreeMap::<&WorkspaceId, (Vec<(&Borrower, u64)>, u64)>::new();
     for borrower in borrowers {
         let (endpoints, total) = workspaces.entry(&borrower.workspace).or_default();
-        endpoints.push((borrower, borrower.memory));
+        endpoints.push((borrower, borrower.bytes));
         *total += borrower.memory;
     }
-    let of_workspaces = lower_largest(workspaces.into_values().collect(), memory);
-    of_workspaces.into_iter().flat_map(|(endpoints, loss)| lower_largest(endpoints, loss)).collect()
+    let mut losses = Vec::new();
+    for (endpoints, loss) in lower_largest(workspaces.into_values().collect(), memory) {
+        let bytes: u64 = endpoints.iter().map(|(it, _)| it.bytes).sum();
+        let total: u64 = endpoints.iter().map(|(it, _)| it.memory).sum();
+        losses.extend(lower_largest(endpoints, scale(bytes, loss, total)));
+    }
+    losses
 }
 
 #[cfg(test)]
@@ -79,19 +89,19 @@ mod tests {
     use crate::memory_pressure::report::{Footprint, MemoryReport};
 
     #[test]
-    fn the_workspace_that_has_borrowed_most_loses_first_however_many_endpoints_it_has() {
+    fn the_workspace_that_has_borrowed_most_loses_first_and_its_equal_backlogs_lose_the_same() {
         let borrowers =
-            [("a", "ep_1", 40), ("a", "ep_2", 40), ("b", "ep_3", 60)].map(|(workspace, endpoint, memory)| Borrower {
+            [("a", "ep_1", 50), ("a", "ep_2", 30), ("b", "ep_3", 60)].map(|(workspace, endpoint, memory)| Borrower {
                 workspace: WorkspaceId::trusted(workspace),
                 endpoint: EndpointId::trusted(endpoint),
-                bytes: 1,
+                bytes: 120,
                 memory,
             });
         let lost = |memory| {
             let losses = losses(&borrowers, memory).into_iter().map(|(it, loss)| format!("{}={loss}", it.endpoint));
             losses.collect::<Vec<_>>().join(" ")
         };
-        assert_eq!([0, 20, 60].map(lost), ["", "ep_1=10 ep_2=10", "ep_1=20 ep_2=20 ep_3=20"]);
+        assert_eq!([0, 20, 60].map(lost), ["", "ep_1=30 ep_2=30", "ep_1=60 ep_2=60 ep_3=40"]);
     }
 
     #[test]

@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::memory_pressure::borrowing::{Borrower, losses, urgent_memory};
+use recadero_core::memory_pressure::borrowing::{Borrower, DROPS_PER_STEP, losses, urgent_memory};
 use recadero_core::memory_pressure::report::NodeMemory;
 use recadero_core::memory_pressure::{EvictionCandidate, critical_bytes};
 use recadero_core::store::{Result, StoreError};
@@ -17,6 +18,9 @@ use super::{EVICTION_TIME_MAX, Failed, REFUSED_PAUSE, report_eviction, report_fa
 use crate::components::Components;
 use crate::members::Members;
 use crate::scheduler::Waker;
+
+/// The number of steps of evictions that run at the same time. One after the other, they would be slower than appends.
+const STEPS_AT_ONCE: usize = 16;
 
 /// What a node has lent after a look.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,13 +36,15 @@ pub struct Lender {
     components: Components,
     members: Arc<Members>,
     waker: Waker,
+    /// Two loops take memory back. At the same time, both would evict for the same shortage.
+    turn: tokio::sync::Mutex<()>,
     /// Until when borrowers whose eviction was refused are left out, in monotonic time.
     refused_until: Mutex<BTreeMap<(WorkspaceId, EndpointId), Duration>>,
 }
 
 impl Lender {
     pub fn new(components: Components, members: Arc<Members>, waker: Waker) -> Self {
-        Self { components, members, waker, refused_until: Mutex::default() }
+        Self { components, members, waker, turn: tokio::sync::Mutex::new(()), refused_until: Mutex::default() }
     }
 
     /// The borrowers of a node whose events can be evicted.
@@ -60,36 +66,69 @@ impl Lender {
 
     /// Frees up to this much borrowed memory on a node.
     pub async fn take_back(&self, node: &NodeMemory, memory: u64) -> Result<Lent> {
+        let _turn = self.turn.lock().await;
         let borrowers = self.borrowers(node).await?;
         if borrowers.is_empty() {
             return Ok(Lent::Nothing);
         }
+        let used_min = node.usage.0.saturating_sub(memory);
+        let memory = memory.min(self.used_now(node).await?.saturating_sub(used_min));
         let takes_all = memory >= borrowers.iter().map(|it| it.memory).sum::<u64>();
         if !takes_all && !self.acts_for(node) && critical_bytes(node.usage) == 0 {
             return Ok(Lent::Remaining);
         }
-        let Components { store, clock, .. } = &self.components;
-        let used_min = node.usage.0.saturating_sub(memory);
-        let until = clock.monotonic() + EVICTION_TIME_MAX;
-        for (borrower, loss) in losses(&borrowers, memory) {
-            let Borrower { workspace, endpoint, .. } = borrower;
-            let mut bytes = if takes_all { u64::MAX } else { borrower.bytes_for(loss) };
-            while bytes > 0 {
-                if clock.monotonic() >= until {
-                    return Ok(Lent::Remaining);
-                }
-                let freed = match store.evict_borrowed(borrower, bytes, used_min).await {
-                    Ok(evicted) => report_eviction(&self.components, &self.waker, workspace, endpoint, evicted),
-                    Err(error @ StoreError::Unavailable(_)) => return Err(error),
-                    Err(error) => {
-                        self.pass_over(borrower, &error);
-                        break;
+        let until = self.components.clock.monotonic() + EVICTION_TIME_MAX;
+        let mut due = losses(&borrowers, memory);
+        while !due.is_empty() && self.components.clock.monotonic() < until {
+            due = self.evict_round(&due, takes_all, used_min).await?;
+        }
+        Ok(if takes_all && due.is_empty() { Lent::TakenBack } else { Lent::Remaining })
+    }
+
+    /// Makes one step for each loss, and returns what is left of them. Half a round would free no shared body.
+    async fn evict_round<'a>(
+        &self,
+        due: &[(&'a Borrower, u64)],
+        takes_all: bool,
+        used_min: u64,
+    ) -> Result<Vec<(&'a Borrower, u64)>> {
+        let (mut left, mut outage) = (Vec::new(), None);
+        for losses in due.chunks(STEPS_AT_ONCE) {
+            let mut steps = Vec::new();
+            for &(borrower, bytes) in losses {
+                let bytes = if takes_all { u64::MAX } else { bytes };
+                steps.push(self.components.store.evict_borrowed(borrower, bytes, used_min));
+            }
+            let results = join_all(steps).await;
+            for (result, &(borrower, bytes)) in results.into_iter().zip(losses) {
+                match result {
+                    Ok(evicted) => {
+                        let is_full_step = evicted.dropped + evicted.deleted >= DROPS_PER_STEP as u64;
+                        let Borrower { workspace, endpoint, .. } = borrower;
+                        let freed = report_eviction(&self.components, &self.waker, workspace, endpoint, evicted);
+                        let rest = bytes.saturating_sub(freed);
+                        if is_full_step && rest > freed && due.len() < STEPS_AT_ONCE {
+                            left.extend([(borrower, rest / 2), (borrower, rest - rest / 2)]);
+                        } else if (freed > 0 && rest > 0) || (takes_all && is_full_step) {
+                            left.push((borrower, rest));
+                        }
                     }
-                };
-                bytes = if freed == 0 { 0 } else { bytes.saturating_sub(freed) };
+                    Err(error @ StoreError::Unavailable(_)) => outage = Some(error),
+                    Err(error) => self.pass_over(borrower, &error),
+                }
+            }
+            if let Some(error) = outage.take() {
+                return Err(error);
             }
         }
-        Ok(if takes_all { Lent::TakenBack } else { Lent::Remaining })
+        Ok(left)
+    }
+
+    /// Reads the used memory of a node again. It is 0 without a reading.
+    async fn used_now(&self, node: &NodeMemory) -> Result<u64> {
+        let nodes = self.components.store.memory_reports().await?;
+        let first = |node: &NodeMemory| node.partitions.first().map(|(first, _)| *first);
+        Ok(nodes.into_iter().find(|now| first(now) == first(node)).map_or(0, |now| now.usage.0))
     }
 
     fn acts_for(&self, node: &NodeMemory) -> bool {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use recadero_core::memory_pressure::borrowing::DROPS_PER_STEP;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::{Append, Appended};
 use recadero_core::store::dropped_events::DroppedEvents;
@@ -16,8 +17,8 @@ use recadero_core::store::{Result, StoreError};
 use super::RedisAppender;
 use crate::connection::{Connection, ScriptCall};
 use crate::generations::{Generations, OnLanes};
+use crate::maintenance::EndpointPath as Path;
 use crate::maintenance::scripts::{Trim, TrimReply};
-use crate::maintenance::{DROPS_PER_STEP, EndpointPath as Path};
 
 /// The maximum number of steps to enforce an endpoint's limits. The next append continues.
 const TRIM_STEPS_MAX: usize = 1_000;
