@@ -24,6 +24,8 @@ pub fn check(model: &mut Model) {
     model.check_memory_at_end();
 }
 
+const DAY_MS: u64 = 24 * 3_600_000;
+
 /// The size of the largest event that a scenario publishes.
 const EVENT_BYTES_MAX: u64 = 64;
 
@@ -224,10 +226,14 @@ fn check_notices(model: &Model, endpoint_id: &str, problems: &mut Problems) {
             problems.push((Invariant::Notices, text));
         }
     }
-    // A simulation is shorter than a day.
-    let of_evictions = model.notices.keys().filter(|id| id.starts_with(&format!("evicted-{endpoint_id}-"))).count();
+    // They come at most daily by the store's clock, which can jump. An id ends with that time.
+    let prefix = format!("evicted-{endpoint_id}-");
+    let told_ms: Vec<u64> =
+        model.notices.keys().filter_map(|id| id.strip_prefix(prefix.as_str())).map(|ms| ms.parse().unwrap()).collect();
+    let of_evictions = told_ms.len();
+    let may_be_told = endpoint.was_evicted && told_ms.windows(2).all(|pair| pair[0] + DAY_MS <= pair[1]);
     let must_be_told = endpoint.lost_waiting_events && !endpoint.may_have_dropped_erased();
-    if !(usize::from(must_be_told)..=usize::from(endpoint.was_evicted)).contains(&of_evictions) {
+    if of_evictions == 0 && must_be_told || of_evictions > 0 && !may_be_told {
         problems.push((Invariant::Notices, format!("{of_evictions} warnings of evictions")));
     }
     let of_losses = model.notices.keys().filter(|id| id.starts_with(&format!("lost-{endpoint_id}-"))).count();

@@ -66,8 +66,7 @@ pub fn generate(profile: Profile, seed: u64) -> Scenario {
         random.add_neighbours(&mut scenario, workspaces, small);
     }
     match random.below(6) {
-        // Evictions that span a jump of days are told twice, and the model allows one warning.
-        0 | 1 if profile == Profile::Neighbours => random.add_clock_step(&mut scenario),
+        0 | 1 => random.add_clock_step(&mut scenario),
         2 | 3 => random.add_process_faults(&mut scenario),
         _ => {}
     }
