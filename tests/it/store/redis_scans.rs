@@ -1,15 +1,19 @@
 //! Backlogs that take Redis several steps. The memory store does the same in one, so no comparison covers them.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use recadero::store::redis::RedisStore;
 use recadero_core::clock::Clock;
 use recadero_core::ids::ContactHash;
-use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::erasure::ErasurePosition;
 use recadero_core::store::scans::{Lookup, Scope};
 use recadero_core::store::{AdminStore, ErasureStore, QueryStore};
+use tokio::sync::Notify;
 
 use super::backends::{open_redis, redis_options};
 use super::redis_data::key;
@@ -124,6 +128,47 @@ async fn a_discard_outlives_its_process_and_none_of_its_events_is_sent() {
     fixture.advance(MINUTE);
     fixture.run_maintenance().await;
     assert_eq!(fixture.store.take_overflowed(), EVENTS - LISTED);
+}
+
+#[derive(Default)]
+struct DiscardWatch {
+    has_stepped: Notify,
+    reported: AtomicU64,
+}
+
+impl Sink for DiscardWatch {
+    fn record(&self, event: &TelemetryEvent<'_>) {
+        match event {
+            TelemetryEvent::StoreOperation { operation: StoreOperation::Enable, .. } => self.has_stepped.notify_one(),
+            TelemetryEvent::Dropped { count, .. } => {
+                self.reported.fetch_add(*count, Ordering::Relaxed);
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_discard_whose_request_is_cut_off_reports_its_finished_steps() {
+    let fixture = long_backlog().await;
+    let (w, a, watch) = (ws("w"), ep("ep_a"), Arc::new(DiscardWatch::default()));
+    let options = redis_options(fixture.server(), fixture.policy.clone());
+    let telemetry = Telemetry::new([watch.clone() as Arc<dyn Sink>]);
+    let store = RedisStore::open_at(options, telemetry, Clock::new(fixture.clock.clone())).await.expect("a store");
+    let two_steps = async {
+        watch.has_stepped.notified().await;
+        watch.has_stepped.notified().await;
+    };
+    tokio::select! {
+        biased;
+        () = two_steps => {}
+        _ = store.enable_within(&w, &a, true, MINUTE) => panic!("the discard has ended"),
+    }
+    let discarded = EVENTS - fixture.endpoint("ep_a").await.backlog_events;
+    let reported = watch.reported.load(Ordering::Relaxed);
+    // The reply to a third step, of at most 1,000 events, is lost.
+    assert!(reported > 0 && (reported..=reported + 1_000).contains(&discarded), "{reported} of {discarded}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

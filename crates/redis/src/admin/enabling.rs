@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
-use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::reporting::notice::{DropReason, EnableReason};
 use recadero_core::store::Result;
 use recadero_core::store::dropped_events::DroppedEvents;
@@ -25,6 +25,37 @@ const NEXT_STEP: Enable = Enable { discards: false, limit: 100, unlisted_max: 1_
 const HURRIED_EVENTS_MAX: u64 = 100_000;
 const HURRY_AFTER: Duration = Duration::from_secs(3);
 
+/// Discarded events. They are reported when this is dropped, so also if a step fails or the request is cut off.
+struct Unreported<'a> {
+    telemetry: &'a Telemetry,
+    events: DroppedEvents,
+}
+
+impl<'a> Unreported<'a> {
+    fn new(telemetry: &'a Telemetry, workspace: &WorkspaceId, endpoint: &EndpointId) -> Self {
+        let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
+        Self { telemetry, events: DroppedEvents { reason: DropReason::Discarded, workspace, endpoint, count: 0 } }
+    }
+
+    /// Returns the new total.
+    fn add(&mut self, count: u64) -> u64 {
+        self.events.count += count;
+        self.events.count
+    }
+
+    fn leave_to_caller(&mut self) {
+        self.events.count = 0;
+    }
+}
+
+impl Drop for Unreported<'_> {
+    fn drop(&mut self) {
+        if self.events.count > 0 {
+            self.telemetry.emit(&(&self.events).into());
+        }
+    }
+}
+
 impl RedisStore {
     pub(super) async fn enable_in_steps(
         &self,
@@ -37,9 +68,9 @@ impl RedisStore {
         let first = Enable { discards, continues: false, ..NEXT_STEP };
         let run = |store: Self| async move { store.run_on_lanes(workspace, endpoint, &first).await };
         let mut reply = self.change(StoreOperation::Enable, self.partition(workspace), run).await?;
-        let mut discarded = 0;
+        let mut unreported = Unreported::new(&self.telemetry, workspace, endpoint);
         while let Some(EnableReply { has_enabled, dropped, left }) = reply {
-            discarded += dropped;
+            let discarded = unreported.add(dropped);
             if let Some(left) = left
                 && started.elapsed() < time_max
             {
@@ -52,6 +83,7 @@ impl RedisStore {
                 self.finish_discard(workspace, endpoint);
             }
             let change = if has_enabled { StatusChange::Status } else { StatusChange::Nothing };
+            unreported.leave_to_caller();
             return Ok(Some(Enabling { switched: Switched { change, discarded }, is_pending: left.is_some() }));
         }
         Ok(None)
@@ -63,25 +95,16 @@ impl RedisStore {
     }
 
     async fn discard_rest(self, workspace: WorkspaceId, endpoint: EndpointId) -> Result<()> {
-        let mut dropped = DroppedEvents { reason: DropReason::Discarded, workspace, endpoint, count: 0 };
-        let result = loop {
-            match self.discard_step(&dropped.workspace, &dropped.endpoint, Scan::Discard).await {
-                Ok(Some(step)) => {
-                    dropped.count += step.dropped;
-                    if step.left.is_none() {
-                        break Ok(step.has_enabled);
-                    }
-                }
-                Ok(None) => break Ok(false),
-                Err(error) => break Err(error),
+        let (workspace, endpoint) = (&workspace, &endpoint);
+        let mut unreported = Unreported::new(&self.telemetry, workspace, endpoint);
+        while let Some(step) = self.discard_step(workspace, endpoint, Scan::Discard).await? {
+            unreported.add(step.dropped);
+            if step.has_enabled {
+                self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
             }
-        };
-        if dropped.count > 0 {
-            self.telemetry.emit(&(&dropped).into());
-        }
-        if result? {
-            let DroppedEvents { workspace, endpoint, .. } = &dropped;
-            self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
+            if step.left.is_none() {
+                break;
+            }
         }
         Ok(())
     }
