@@ -17,6 +17,7 @@ promises! {
     retrying_the_event_behind_a_skipped_one_ends_the_pause_of_the_receiver,
     a_held_event_is_retried_by_enabling_and_the_refusal_says_so,
     a_refusal_names_the_event_that_is_in_the_way,
+    the_page_of_an_event_offers_no_action_that_would_be_refused,
 }
 
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -83,5 +84,35 @@ async fn a_refusal_names_the_event_that_is_in_the_way(kind: StoreKind) {
     for event in ["behind", "beside"] {
         let problem = service.post(&format!("{path}/events/{event}/retry"), "").await.problem();
         assert!(problem.ends_with("it waits for the event probe, so retry or skip that one"), "{problem}");
+    }
+}
+
+async fn the_page_of_an_event_offers_no_action_that_would_be_refused(kind: StoreKind) {
+    for is_being_sent in [false, true] {
+        let service = Service::start(kind).await;
+        let path = service.endpoint().await;
+        let mut browser = Browser::of(&service, "acme", false).await;
+        let page = format!("{}/events/e1", path.replace("/v1", "/console"));
+        service.append(&path, "e1").await;
+        let retry = AfterFailure::RetryAfter(Duration::from_secs(30));
+        service.attempt(&path, Outcome::Failed(FailureReason::Status), retry).await;
+        let shown = browser.get(&page).await.text;
+        assert!(shown.contains("/e1/retry") && shown.contains("/e1/skip"), "{shown}");
+
+        if is_being_sent {
+            assert_eq!(service.post(&format!("{path}/events/e1/retry"), "").await.status, 200);
+            assert!(matches!(claim(&service, &path, 0).await, Claim::Leased(_)));
+        } else {
+            assert_eq!(service.post(&format!("{path}/disable"), "{}").await.status, 200);
+            assert_eq!(service.post(&format!("{path}/enable"), r#"{"backlog": "deliver"}"#).await.status, 200);
+        }
+        let queue = browser.get(&page.replace("events/e1", "queue")).await.text;
+        assert!(!queue.contains("/e1/retry") && !queue.contains("/e1/skip"), "{queue}");
+        let shown = browser.get(&page).await.text;
+        assert!(is_being_sent || !shown.contains("Waiting for a retry"), "{shown}");
+        for action in ["retry", "skip"] {
+            assert!(!shown.contains(&format!("/e1/{action}")), "{shown}");
+            assert_eq!(service.post(&format!("{path}/events/e1/{action}"), "").await.status, 409);
+        }
     }
 }

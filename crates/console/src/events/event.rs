@@ -26,6 +26,7 @@ use self::exchange::{AttemptDetails, Body};
 use self::place::QueuePlaceView;
 use self::unblock::{event_path, skip_label};
 use super::dropped::reason_name;
+use super::retries::is_held;
 use super::{contacts, workspace_event};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page, show};
@@ -121,6 +122,10 @@ async fn event(
     }
     let place = located.as_ref().and_then(|located| located.place.as_ref());
     let is_first = place.is_some_and(|place| place.events_ahead == 0);
+    // Neither action applies to an attempt in progress, and only a retry that is due later can be made earlier.
+    let retry = place.and_then(|place| place.retry.as_ref()).filter(|_| wait == Some(Wait::Retry));
+    let is_due_later = retry.is_some_and(|retry| retry.due_ms > Some(service.now_ms()));
+    let awaits_retry = retry.is_some_and(|retry| retry.due_ms.is_some() || is_held(&endpoint, &retry.lane));
     let place = place.map(|place| QueuePlaceView::new(&service, texts, &endpoint, place));
     let stored = located.map(|located| located.event);
     let page = page.in_workspace(&service, &at.workspace).await?;
@@ -178,8 +183,8 @@ async fn event(
             && stored.is_some()
             && wait.is_none()
             && !matches!(state, Some(EventState::Waiting | EventState::Skipped(_))),
-        can_retry: may_act && (wait == Some(Wait::Retry) || is_first && endpoint.is_in_pause(service.now_ms())),
-        can_skip: may_act && (wait == Some(Wait::Retry) || wait == Some(Wait::Held) && holds_events(&endpoint)),
+        can_retry: may_act && (is_due_later || is_first && endpoint.is_in_pause(service.now_ms())),
+        can_skip: may_act && (awaits_retry || wait == Some(Wait::Held) && holds_events(&endpoint)),
         skip_label: skip_label(texts, &endpoint),
         is_expired: stored.is_none(),
         body,

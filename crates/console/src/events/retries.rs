@@ -30,6 +30,8 @@ pub struct Retry {
     pub attempt: String,
     /// When the next attempt starts; `None` while it is in progress.
     pub at: Option<Timestamp>,
+    /// False while an attempt is being made.
+    pub can_skip: bool,
     /// How many events wait for this one.
     pub later_events: Option<String>,
 }
@@ -78,6 +80,7 @@ pub fn retry(texts: &Texts, retrying: &RetryingLane, has_several_lanes: bool, is
         event_path: path_segment(&retrying.event),
         attempt: attempt(retrying.attempt),
         at: at.map(Timestamp),
+        can_skip: retrying.due_ms.is_some() || is_held,
         later_events: (retrying.events > 1).then(|| (texts.queue.later_events)(retrying.events - 1)),
     }
 }

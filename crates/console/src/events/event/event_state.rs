@@ -33,7 +33,7 @@ pub fn detailed_badge(texts: &Texts, record: &EventRecord, wait: Option<Wait>) -
 /// What an event in a lane waits for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Wait {
-    /// It has not failed since it was queued.
+    /// It has not failed since it was queued, or since its endpoint was enabled.
     Queued,
     Retry,
     /// It has failed, and nothing is sent to its endpoint.
@@ -56,8 +56,10 @@ impl Wait {
             Self::Queued
         } else if endpoint.disabled.is_some() || endpoint.paused {
             Self::Held
-        } else {
+        } else if place.retry.is_some() {
             Self::Retry
+        } else {
+            Self::Queued
         })
     }
 
