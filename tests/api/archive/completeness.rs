@@ -12,6 +12,7 @@ promises! {
     records_in_the_store_are_served_without_the_storage_after_an_erasure_and_a_neighbour_s_cut,
     a_neighbour_s_large_events_leave_a_workspace_s_log_whole,
     a_deliverer_without_the_newest_file_writes_only_if_no_other_one_does,
+    a_sequence_is_incomplete_if_only_waiting_events_follow_a_lost_number,
     attempts_are_incomplete_where_a_gap_may_have_had_some,
     pages_from_the_newest_files_leave_out_no_attempt_and_no_number,
 }
@@ -194,6 +195,20 @@ async fn a_sequence_that_lacks_a_number_in_a_gap_is_incomplete() {
     it.after(8 * DAY).await;
     assert_eq!(it.get(&format!("{endpoint}/sequence")).await.body["incomplete"], true);
     assert_eq!(it.get(&format!("{endpoint}/sequence?limit=2")).await.body["incomplete"], Value::Null);
+}
+
+async fn a_sequence_is_incomplete_if_only_waiting_events_follow_a_lost_number(kind: StoreKind) {
+    let (it, endpoint) = with_four_files(kind).await;
+    it.deliver_new(&endpoint, names("lost", 0..1)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.after(8 * DAY).await;
+    it.append(&endpoint, "waiting").await;
+    for query in ["", "limit=5", "after=4", "after=4&limit=1"] {
+        assert_eq!(it.get(&format!("{endpoint}/sequence?{query}")).await.body["incomplete"], true, "{query}");
+    }
+    for query in ["limit=4", "after=5", "after=6"] {
+        assert_eq!(it.get(&format!("{endpoint}/sequence?{query}")).await.body["incomplete"], Value::Null, "{query}");
+    }
 }
 
 async fn attempts_are_incomplete_where_a_gap_may_have_had_some(kind: StoreKind) {

@@ -149,6 +149,17 @@ impl Service {
         let archived = History::part(archived, after, limit, last_seq);
         history.next = history.next.into_iter().chain(archived.next).min();
         history.events = per_number([archived.events, history.events].concat());
+
+        // The archive has checked the numbers up to its last one. Only the store shows that later ones are missing.
+        let numbers = after.saturating_add(1)..=u64::MAX;
+        let unbroken = history.events.iter().zip(numbers).take_while(|(event, seq)| event.seq == *seq).count();
+        let lacks_number = unbroken < limit && (unbroken < history.events.len() || history.next.is_some());
+        if lacks_number && !is_incomplete && after.saturating_add(unbroken as u64) >= last_seq {
+            let kept_since_ms = self.archive_reach(workspace).await?.map_or(0, |reach| reach.since_ms);
+            let since_ms = history.events[..unbroken].iter().map(|event| event.at_ms).min().unwrap_or(kept_since_ms);
+            let is_covered = archive.gaps(workspace, since_ms..u64::MAX).await.is_ok_and(|gaps| gaps.is_empty());
+            return Ok((history, !is_covered));
+        }
         Ok((history, is_incomplete))
     }
 
