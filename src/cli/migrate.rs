@@ -29,7 +29,7 @@ Examples:
 /// It takes the options of `serve`, and only needs Redis. It can be interrupted at any point and run again. It refuses to
 /// run while it can see a process of an earlier release.
 ///
-/// From format 3 or 4: upgrade all processes first. Events flow while the format is raised. There is no way back.
+/// From formats 3 to 6: upgrade all processes first. Events flow while the format is raised. There is no way back.
 ///
 /// From format 1: stop all processes first; events wait in RabbitMQ. The data is copied to new keys, and the old ones stay
 /// until --clean.
