@@ -26,6 +26,8 @@ def events(endpoint, after):
     url = f"{endpoint}/sequence?limit=500&after={after}"
     while True:
         page = call("GET", url)
+        if page.get("incomplete"):
+            print(f"warning: events may be missing from {url}", file=sys.stderr)
         yield from page["data"]
         if page["next_cursor"] is None:
             return

@@ -13,6 +13,7 @@ promises! {
     a_neighbour_s_large_events_leave_a_workspace_s_log_whole,
     a_deliverer_without_the_newest_file_writes_only_if_no_other_one_does,
     a_sequence_is_incomplete_if_only_waiting_events_follow_a_lost_number,
+    a_sequence_is_incomplete_if_its_highest_number_may_be_lost,
     attempts_are_incomplete_where_a_gap_may_have_had_some,
     pages_from_the_newest_files_leave_out_no_attempt_and_no_number,
 }
@@ -209,6 +210,18 @@ async fn a_sequence_is_incomplete_if_only_waiting_events_follow_a_lost_number(ki
     for query in ["limit=4", "after=5", "after=6"] {
         assert_eq!(it.get(&format!("{endpoint}/sequence?{query}")).await.body["incomplete"], Value::Null, "{query}");
     }
+}
+
+async fn a_sequence_is_incomplete_if_its_highest_number_may_be_lost(kind: StoreKind) {
+    let (it, endpoint) = with_four_files(kind).await;
+    it.deliver_new(&endpoint, names("lost", 0..1)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.after(8 * DAY).await;
+    for query in ["", "after=4"] {
+        assert_eq!(it.get(&format!("{endpoint}/sequence?{query}")).await.body["incomplete"], true, "{query}");
+    }
+    let newer = it.endpoint().await;
+    assert_eq!(it.get(&format!("{newer}/sequence")).await.body, json!({"data": [], "next_cursor": null}));
 }
 
 async fn attempts_are_incomplete_where_a_gap_may_have_had_some(kind: StoreKind) {

@@ -136,6 +136,7 @@ impl Service {
         after: u64,
         limit: usize,
     ) -> Result<(History, bool), Problem> {
+        let created_ms = start_of_log_ms(&self.endpoint(workspace, endpoint).await?);
         let mut history = self.store.history(workspace, endpoint, after, limit).await?;
         let Some(archive) = self.archive().filter(|_| history.events.len() < limit) else {
             return Ok((history, false));
@@ -150,17 +151,22 @@ impl Service {
         history.next = history.next.into_iter().chain(archived.next).min();
         history.events = per_number([archived.events, history.events].concat());
 
-        // The archive has checked the numbers up to its last one. Only the store shows that later ones are missing.
+        // The archive has checked the numbers up to its last one. Later ones may be missing too.
         let numbers = after.saturating_add(1)..=u64::MAX;
         let unbroken = history.events.iter().zip(numbers).take_while(|(event, seq)| event.seq == *seq).count();
-        let lacks_number = unbroken < limit && (unbroken < history.events.len() || history.next.is_some());
-        if lacks_number && !is_incomplete && after.saturating_add(unbroken as u64) >= last_seq {
-            let kept_since_ms = self.archive_reach(workspace).await?.map_or(0, |reach| reach.since_ms);
-            let since_ms = history.events[..unbroken].iter().map(|event| event.at_ms).min().unwrap_or(kept_since_ms);
-            let is_covered = archive.gaps(workspace, since_ms..u64::MAX).await.is_ok_and(|gaps| gaps.is_empty());
-            return Ok((history, !is_covered));
+        let known_until = after.saturating_add(unbroken as u64);
+        if is_incomplete || unbroken >= limit || known_until < last_seq {
+            return Ok((history, is_incomplete));
         }
-        Ok((history, is_incomplete))
+        let kept_since_ms = self.archive_reach(workspace).await?.map_or(0, |reach| reach.since_ms).max(created_ms);
+        let since_ms = history.events[..unbroken].iter().map(|event| event.at_ms).min().unwrap_or(kept_since_ms);
+        if archive.gaps(workspace, since_ms..u64::MAX).await.is_ok_and(|gaps| gaps.is_empty()) {
+            return Ok((history, false));
+        }
+        // The gap may have had the next number, unless the store still has this one and says that it is the highest.
+        let last = self.store.history(workspace, endpoint, known_until.saturating_sub(1), 1).await?;
+        let is_highest = last.next.is_none() && last.events.iter().any(|event| event.seq == known_until);
+        Ok((history, !is_highest))
     }
 
     /// The period that the archive has of a workspace. `None` without an archive.

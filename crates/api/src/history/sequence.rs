@@ -83,7 +83,6 @@ pub async fn list(
         text.parse().ok().filter(|after| *after <= SEQUENCE_MAX).ok_or_else(invalid)
     })?;
     let after = params.cursor(|text| text.parse().ok())?.unwrap_or(after);
-    service.endpoint(&at.workspace, &at.endpoint).await?;
     let (history, incomplete) = service.history_part(&at.workspace, &at.endpoint, after, limit).await?;
     let data = history.events.into_iter().map(SequenceEntryView::from).collect();
     Ok(Json(Page { incomplete, ..Page::with_cursor(data, history.next.map(|next| next.to_string())) }))
