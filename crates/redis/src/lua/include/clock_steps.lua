@@ -66,7 +66,7 @@ local function shorten_waits(endpoint, limits)
 end
 
 -- Failures at a later time would stay in the window of the error quota for too long. Warnings at a later time would
--- suppress the next ones.
+-- suppress the next ones. That of a full backlog keeps its time: at `now`, it would seem to wait still, and hide a loss.
 local function forget_later_times(endpoint)
   local owner = quota_owner(endpoint)
   if not owner.has_no_later_times then
@@ -77,7 +77,7 @@ local function forget_later_times(endpoint)
   end
   local list = dropped_list(endpoint)
   for field, value in pairs(list) do
-    if string.sub(field, -3) == '_ms' and value > latest_past_ms then
+    if string.sub(field, -3) == '_ms' and field ~= 'full_warned_ms' and value > latest_past_ms then
       list[field] = now
       save_dropped_list(endpoint)
     end
