@@ -232,7 +232,7 @@ impl Memory {
     }
 
     fn node(&mut self, node: &NodeMemory) -> &mut Node {
-        self.nodes.entry(node.partitions.first().map_or(Partition(0), |(first, _)| *first)).or_default()
+        self.nodes.entry(node.first_partition()).or_default()
     }
 
     async fn read_reports(&self) -> Result<Vec<NodeMemory>> {
@@ -284,12 +284,13 @@ impl Memory {
         if bytes_to_free(node.usage) == 0 {
             return Some(node.clone());
         }
+        // The lender skips damaged borrowers. So an error means that the node is unavailable, also for any other relief.
         match self.lender.take_back(node, memory).await.ok()? {
             Lent::Nothing => Some(node.clone()),
             Lent::Remaining => None,
             Lent::TakenBack => {
-                let first = |node: &NodeMemory| node.partitions.first().map(|(first, _)| *first);
-                let after = self.read_reports().await.ok()?.into_iter().find(|after| first(after) == first(node))?;
+                let nodes = self.read_reports().await.ok()?;
+                let after = nodes.into_iter().find(|after| after.first_partition() == node.first_partition())?;
                 // The store stops when the memory is freed. If the estimates were low, borrowed events are left then.
                 (after.usage.0 + memory > node.usage.0).then_some(after)
             }

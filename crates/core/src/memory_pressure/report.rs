@@ -142,6 +142,12 @@ pub struct NodeMemory {
 }
 
 impl NodeMemory {
+    /// Its first partition, which identifies it among the nodes.
+    #[doc(hidden)]
+    pub fn first_partition(&self) -> Partition {
+        self.partitions.first().map_or(Partition(0), |(first, _)| *first)
+    }
+
     /// The memory of all its partitions.
     pub fn footprint(&self) -> Footprint {
         self.partitions.iter().map(|(_, report)| report.footprint).sum()

@@ -127,12 +127,12 @@ impl Lender {
     /// Reads the used memory of a node again. It is 0 without a reading.
     async fn used_now(&self, node: &NodeMemory) -> Result<u64> {
         let nodes = self.components.store.memory_reports().await?;
-        let first = |node: &NodeMemory| node.partitions.first().map(|(first, _)| *first);
-        Ok(nodes.into_iter().find(|now| first(now) == first(node)).map_or(0, |now| now.usage.0))
+        let now = nodes.into_iter().find(|now| now.first_partition() == node.first_partition());
+        Ok(now.map_or(0, |now| now.usage.0))
     }
 
     fn acts_for(&self, node: &NodeMemory) -> bool {
-        node.partitions.first().is_some_and(|(first, _)| self.members.is_mine(*first))
+        self.members.is_mine(node.first_partition())
     }
 
     fn pass_over(&self, borrower: &Borrower, error: &StoreError) {
