@@ -261,6 +261,9 @@ fn evict(
         can_delete = delete_one(endpoint, &mut operation);
     }
     endpoint.end_empty_generations(&mut operation);
+    if operation.dropped_count() > 0 {
+        endpoint.readings = None;
+    }
     let now_ms = operation.now_ms;
     if endpoint.dropped_list.gone.events > gone_events && endpoint.dropped_list.warnings.warns_of_eviction(now_ms) {
         let id = format!("{EVICTION_WARNING_PREFIX}{}-{now_ms}", endpoint.id);

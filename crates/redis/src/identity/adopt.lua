@@ -19,6 +19,7 @@ local count = 0
 for _, endpoint in ipairs(endpoints) do
   if exists(endpoint) then
     endpoint.last_seq, endpoint.changed, count = jumped(endpoint.last_seq), true, count + 1
+    call('HDEL', endpoint.key, 'readings')
     -- A damaged log must not keep sequence numbers from jumping.
     if policy.archives == 1 then pcall(jump_rows, endpoint) end
   end

@@ -12,6 +12,7 @@ for _, endpoint in ipairs(endpoints) do
   if is_jumping and exists(endpoint) and call('HGET', endpoint.key, 'jumped_to') ~= jumped_to then
     endpoint.last_seq, count = jumped(endpoint.last_seq), count + 1
     call('HSET', endpoint.key, 'record', pack_endpoint(endpoint), 'jumped_to', jumped_to)
+    call('HDEL', endpoint.key, 'readings')
   end
 end
 return count

@@ -14,6 +14,7 @@ local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
 local gone_before = list.gone
 endpoint.is_evicted = true
 local reply = reduce_backlog(endpoint, args.limit, events, stored_bytes(endpoint) - args.bytes, args.only_borrowed)
+if sum_backlog(endpoint.lanes) < events then call('HDEL', endpoint.key, 'readings') end
 if list.gone > gone_before and may_warn(list.eviction_warned_ms) then
   list.eviction_warned_ms = now
   record_drop_warning(endpoint, EVICTION_WARNING_PREFIX, 'dropped', '')

@@ -14,6 +14,7 @@ promises! {
     without_a_known_memory_limit_nothing_is_borrowed,
     only_what_is_needed_and_beyond_the_plain_limits_is_taken_back,
     the_age_limit_stays_and_the_dropped_list_and_restores_have_the_larger_size,
+    evicted_events_do_not_count_as_progress,
 }
 
 /// The size of a body whose id has three digits.
@@ -78,4 +79,19 @@ async fn the_age_limit_stays_and_the_dropped_list_and_restores_have_the_larger_s
         assert_eq!(fixture.endpoint("ep_a").await.backlog_events, 11);
         assert_eq!(borrowers(&fixture).await[0].bytes, 9 * BYTES);
     }
+}
+
+async fn evicted_events_do_not_count_as_progress(open: &Open) {
+    let fixture = with_events(open, policy(2, 1 << 20), 100..200).await;
+    let progress = async || fixture.store.progress(&ws("w"), &ep("ep_a")).await.expect("progress");
+    fixture.advance(10 * SECOND);
+    fixture.run_maintenance().await;
+    assert_eq!(progress().await.expect("a reading").earlier.waiting, 100);
+
+    let borrower = borrowers(&fixture).await.remove(0);
+    fixture.store.evict_borrowed(&borrower, 40 * BYTES, 0).await.expect("evict_borrowed");
+    fixture.run_maintenance().await;
+    fixture.advance(10 * SECOND);
+    let progress = progress().await.expect("a new reading");
+    assert_eq!((progress.earlier.waiting, progress.outlook(0)), (60, None));
 }

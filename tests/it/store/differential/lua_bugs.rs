@@ -37,6 +37,8 @@ const BUGS: &[Bug] = &[
     (61, "string.byte(args.wants_configs, target.number) ~= 1 or", ""),
     (61, "endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
     (61, "endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
+    // dropped
+    (61, "if is_same then delete_dropped(endpoint, event.id) else", "if true then delete_dropped(endpoint, event.id) else"),
     // hand_over
     (2, "if is_leased(lane) then return handover_reply{result = HANDOVER_LEASED} end", ""),
     (
@@ -283,6 +285,7 @@ const BORROWING_BUGS: &[Bug] = &[
     (860, "and (not only_borrowed or stored_bytes(endpoint) > policy.backlog_bytes)", ""),
     (860, "args.only_borrowed or is_inactive(endpoint)", "is_inactive(endpoint)"),
     (860, "call('HDEL', endpoint.key, 'borrows')", ""),
+    (860, "if sum_backlog(endpoint.lanes) < events then", "if false then"),
     (861, "or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes", ""),
 ];
 

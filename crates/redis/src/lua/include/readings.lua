@@ -1,4 +1,6 @@
 -- Measures the progress of a backlog. The rules are those of `reporting::progress`.
+--
+-- An eviction or a jump of the sequence numbers deletes the readings, because it would look like a burst of deliveries.
 --@include backlog
 --@records readings
 --@constants PROGRESS_AFTER_MS PROGRESS_PERIOD_MS PROGRESS_EVENTS_MIN
