@@ -19,7 +19,8 @@
 //!   about the endpoint that failed.
 //! - The notice of an event that was dropped after its retries contains the id of the event.
 //! - For other reasons there is one notice per endpoint, reason and minute, with a count. Its `at_ms` is the time of
-//!   the first drop. The minute is the store's Unix time in whole minutes.
+//!   the first drop. The minute is the store's Unix time in whole minutes. After a step back of that clock, the id counts on
+//!   from the previous one instead, because a consumer would take a repeated id for a duplicate.
 //! - Events that are dropped because their endpoint is deleted cause no notice, because the person who deletes it
 //!   knows.
 //!

@@ -1,11 +1,12 @@
 //! Steps of the store's clock.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use recadero::store::append::AppendOutcome;
 use recadero::store::lease::{Claim, Pool};
 use recadero::store::records::Config;
-use recadero_core::reporting::notice::DropReason;
+use recadero_core::reporting::notice::{DropReason, NoticeKind};
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::{Limits, Policy, Quota};
 
@@ -20,6 +21,7 @@ promises! {
     after_a_step_back_a_rate_is_neither_exceeded_nor_stalled,
     the_longest_legitimate_waits_are_not_shortened,
     after_a_step_back_failures_leave_the_quota_notices_are_due_and_dead_deliverers_are_forgotten,
+    a_minute_that_repeats_has_a_new_notice_of_its_drops,
     a_jump_ahead_suspends_expiry_for_an_hour,
     after_a_jump_and_its_correction_nothing_is_lost_and_ids_are_forgotten_in_time,
     a_recovery_that_a_jump_has_ended_continues_after_the_correction,
@@ -209,4 +211,20 @@ async fn a_recovery_that_a_jump_has_ended_continues_after_the_correction(open: &
     assert_eq!(fixture.run_maintenance().await.ready, [lane("ep_a")]);
     fixture.advance(5 * MINUTE);
     assert!(fixture.deliver(&fixture.lease(&lane("ep_a")).await).await.recovered);
+}
+
+async fn a_minute_that_repeats_has_a_new_notice_of_its_drops(open: &Open) {
+    let limits = Limits { backlog_events: 1, ..Limits::default() };
+    let fixture = StoreFixture::open_with(open, Policy { limits, ..Policy::default() }).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    let mut counts_by_id = BTreeMap::new();
+    for ids in [["1", "2", "3"], ["4", "5", "6"], ["7", "8", "9"]] {
+        fixture.publish(&ids[..2]).await;
+        fixture.publish(&ids[2..]).await;
+        fixture.clock.step(HOUR_MS);
+        let notices = fixture.settle_notices().await.into_iter().map(|leased| leased.notice);
+        counts_by_id.extend(notices.filter(|it| it.kind == NoticeKind::Dropped).map(|it| (it.id, it.count)));
+        fixture.clock.step(-HOUR_MS);
+    }
+    assert_eq!(Vec::from_iter(counts_by_id.into_values()), [Some(2), Some(3), Some(3)]);
 }

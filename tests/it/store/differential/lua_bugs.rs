@@ -270,6 +270,7 @@ const CLOCK_BUGS: &[Bug] = &[
     (200, "set_state(lane, WAITING, now + limits.retry_ms)", ""),
     (200, "health.taken_until_us > token_limit_ms * 1000", "false"),
     (200, "for i = 1, #late_notices do", "for i = 1, 0 do"),
+    (200, "local number = math.max(minute, last + 1)", "local number = minute"),
 ];
 
 /// Bugs that only timeouts of endpoints show.

@@ -57,6 +57,8 @@ pub struct EndpointState {
     pub postponed: Option<(u64, u64)>,
     pub dropped_list: DroppedList,
     pub loss: Option<Loss>,
+    /// For each reason, the number at the end of the id of the last notice that counts drops.
+    pub last_drop_notices: BTreeMap<DropReason, u64>,
     pub backlog_warnings: BacklogWarnings,
     pub readings: Option<[Reading; 2]>,
     pub attempts_log: AttemptsLog,
@@ -90,6 +92,7 @@ impl EndpointState {
             postponed: None,
             dropped_list: DroppedList::default(),
             loss: None,
+            last_drop_notices: BTreeMap::new(),
             backlog_warnings: BacklogWarnings::default(),
             readings: None,
             attempts_log: AttemptsLog::default(),
@@ -242,7 +245,8 @@ impl EndpointState {
         };
         let notice = self.notice(NoticeKind::Dropped, id, reason.as_str(), operation.now_ms);
         let notice = Notice { event: Some(event.id.clone()), ..notice };
-        operation.outbox(&self.workspace).record_drop(reason, notice);
+        let last = self.last_drop_notices.entry(reason).or_default();
+        operation.outbox(&self.workspace).record_drop(reason, notice, last);
         let past = PastEvent {
             seq,
             id: event.id.clone(),

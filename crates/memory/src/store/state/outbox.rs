@@ -73,18 +73,24 @@ impl Outbox {
 
     /// Records that an event was dropped. The notice is about this event. It is only recorded as such if the reason is
     /// [`DropReason::Retries`] and the outbox is short. Otherwise the event is counted in the notice of the minute.
-    pub fn record_drop(&mut self, reason: DropReason, notice: Notice) {
+    ///
+    /// `last` is the number at the end of the id of the previous such notice for this endpoint and reason.
+    pub fn record_drop(&mut self, reason: DropReason, notice: Notice, last: &mut u64) {
         if reason == DropReason::Retries && self.entries.len() < OUTBOX_ENTRIES_MAX {
             self.record(&notice, notice.at_ms);
             return;
         }
         let minute = notice.at_ms / DROP_NOTICE_PERIOD_MS;
-        let id = format!("dropped-{}-{}-{minute}", notice.endpoint, reason.as_str());
-        if let Some(entry) = self.entries.get_mut(&(id.clone(), Channel::Amqp)) {
+        let id_with = |number: u64| format!("dropped-{}-{}-{number}", notice.endpoint, reason.as_str());
+        if let Some(entry) = self.entries.get_mut(&(id_with(minute.max(*last)), Channel::Amqp))
+            && entry.notice.at_ms / DROP_NOTICE_PERIOD_MS == minute
+        {
             entry.notice.count = entry.notice.count.map(|count| count + 1);
         } else if self.is_full() {
             self.suppressed += 1;
         } else {
+            *last = minute.max(*last + 1);
+            let id = id_with(*last);
             self.record(&Notice { id, event: None, count: Some(1), ..notice }, (minute + 1) * DROP_NOTICE_PERIOD_MS);
         }
     }

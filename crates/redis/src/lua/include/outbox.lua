@@ -70,18 +70,23 @@ local function is_suppressed(partition, count)
   return true
 end
 
--- Adds dropped events to the notice of their endpoint, reason and minute. It is due at the end of the minute.
+-- Adds dropped events to the notice of their endpoint, reason and minute. It is due at the end of the minute. The field
+-- `noticed_<reason>` of the endpoint's hash has the number at the end of the last such id.
 local function count_drops(endpoint, reason, count)
   local partition, minute = endpoint.workspace.partition, math.floor(now / DROP_NOTICE_PERIOD_MS)
-  local id = 'dropped-' .. endpoint_id(endpoint) .. '-' .. reason .. '-' .. minute
+  local prefix, field = 'dropped-' .. endpoint_id(endpoint) .. '-' .. reason .. '-', 'noticed_' .. reason
+  local last = tonumber(call('HGET', endpoint.key, field)) or 0
+  local id = prefix .. math.max(minute, last)
   local recorded = call('HGET', partition.notices, id)
-  if recorded then
-    local notice = read_notice(recorded)
+  local notice = recorded and read_notice(recorded)
+  if notice and math.floor(notice.at_ms / DROP_NOTICE_PERIOD_MS) == minute then
     local details = read_endpoint_notice(notice.details)
     details.count = details.count + count
     notice.details = pack_endpoint_notice(details)
     call('HSET', partition.notices, id, pack_notice(notice))
   elseif not is_suppressed(partition, count) then
-    record_notice(id, 'event.dropped', endpoint, '', reason, count, (minute + 1) * DROP_NOTICE_PERIOD_MS)
+    local number = math.max(minute, last + 1)
+    call('HSET', endpoint.key, field, decimal(number))
+    record_notice(prefix .. number, 'event.dropped', endpoint, '', reason, count, (minute + 1) * DROP_NOTICE_PERIOD_MS)
   end
 end
