@@ -2,6 +2,7 @@
 
 mod element;
 mod needed_keys;
+mod pause;
 pub(crate) mod scripts;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,15 +53,21 @@ impl JournalStore for RedisStore {
 
     async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool> {
         let link = |link: ArchiveLink| Link { state: link.state.as_str().to_owned(), identity: Digits(link.identity) };
-        let call = self.call(&LinkArchive {
-            meta: Key(self.keys.meta()),
-            read: link(read),
-            new: link(new),
-            since_ms: since_ms.map(Digits),
-        });
+        let is_back = new.state == LinkState::Linked && new.identity == read.identity && since_ms.is_none();
+        let run = |store: Self| async move {
+            let pause = if is_back { store.record_pause().await? } else { None };
+            let call = store.call(&LinkArchive {
+                meta: Key(store.keys.meta()),
+                read: link(read),
+                new: link(new),
+                since_ms: since_ms.or(pause.map(|pause| pause.began_ms)).map(Digits),
+                resumed_ms: pause.map(|pause| Digits(pause.resumed_ms)),
+            });
+            store.connections.run(&call).await
+        };
         // A store that a failover sets back to before this would take its archive for another's.
         let partitions: Vec<_> = (0..self.partitions).map(Partition).collect();
-        self.replicated(partitions, |store| async move { store.connections.run(&call).await }).await
+        self.replicated(partitions, run).await
     }
 
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {

@@ -62,7 +62,8 @@ pub trait JournalStore: Send + Sync {
     async fn archive_link(&self) -> Result<ArchiveLink>;
 
     /// Replaces that, unless it is not `read` any more. Returns whether it did. `since_ms` replaces
-    /// [`Self::archive_since_ms`].
+    /// [`Self::archive_since_ms`]. If the same archive is linked again after it was off, it keeps its first beginning, and
+    /// that time becomes a gap of every journal.
     async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool>;
 
     /// Returns the state of each journal. An empty one gets a [`Record::Nothing`] if a gap or an erasure waits.
@@ -240,7 +241,7 @@ pub enum Erased {
     /// An endpoint with a restored id is listed as `<id>@<time of its creation>`. Its earlier rows have other hashes, and
     /// count as those of another endpoint. For the release of format 5, all of its rows do.
     Attempts(BTreeMap<EndpointId, ContactHash>),
-    /// What this retention did not keep, when the workspace replaced it.
+    /// What this retention did not keep, when the workspace chose or replaced it.
     Retention(Retention),
 }
 

@@ -8,6 +8,7 @@
 //! | `old_keys` | what became of the keys of format 1: [`OldKeysState`] |
 //! | `migration_run` | the number of the last run of `migrate`; see `migrate::writer` |
 //! | `archive_since_ms`, `archive_seen_ms` | the first and the last heartbeat of processes with an archive, while one is alive |
+//! | `archive_began_ms`, `archive_paused_ms` | the period in which the archive was on, until it resumes or is replaced |
 //! | `archive_state`, `archive_identity` | the fields of `ArchiveLink` |
 //! | `process:<id>` | the record `process`, renewed with each heartbeat |
 

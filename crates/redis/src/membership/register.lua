@@ -27,6 +27,9 @@ if args.has_archive then
   redis.call('HSETNX', meta, 'archive_since_ms', now_text)
   redis.call('HSET', meta, 'archive_seen_ms', now_text)
 elseif math.abs(now - (redis.call('HGET', meta, 'archive_seen_ms') or now)) >= timeout_ms then
+  -- Until the same archive is back, the first of several pauses counts.
+  redis.call('HSETNX', meta, 'archive_began_ms', redis.call('HGET', meta, 'archive_since_ms') or now_text)
+  redis.call('HSETNX', meta, 'archive_paused_ms', now_text)
   redis.call('HDEL', meta, 'archive_since_ms', 'archive_seen_ms')
 end
 local format = redis.call('HMGET', meta, 'schema', 'partitions', 'raising_from', 'old_keys', 'archive_since_ms')
