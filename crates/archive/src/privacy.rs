@@ -47,7 +47,7 @@ impl Privacy {
             self.erased_ms = self.erased_ms.max(at_ms);
             match subject {
                 Erased::Workspace => self.all_until_ms = self.all_until_ms.max(at_ms),
-                Erased::Retention(replaced) => self.restrict(replaced, at_ms),
+                Erased::Retention(retention) => self.restrict(retention, at_ms),
                 Erased::Events { key, contact } => {
                     Arc::make_mut(&mut self.contacts).entry(key).or_default().insert(contact, at_ms);
                     self.events_until_ms = at_ms;

@@ -169,3 +169,46 @@ async fn while_the_archive_is_off_receipts_say_what_else_was_erased_and_that_an_
     assert!(receipt["note"].as_str().unwrap().contains("check its id"), "{receipt}");
     assert_eq!(api.api("DELETE", "/v1/workspaces/w", None).await.1["note"], Value::Null);
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn payloads_that_a_workspace_no_longer_keeps_stay_hidden_without_its_settings() {
+    let mut it = Archived::start(&[]).await;
+    it.with_events("w", &Receiver::ok().await, 3).await;
+    it.service.call("PUT", "/v1/workspaces/w", json!({"plan": "advanced", "keep_payloads": false})).await;
+    until("the files have the erasure", TIMEOUT, async || it.keys("*:erasures").await.is_empty()).await;
+    it.service.process.term(TIMEOUT).await;
+    it.service.redis.cli(&["FLUSHALL"]).await;
+
+    let records = it.export(&["--since", "2020-01-01"]).await;
+    let events = records.iter().filter(|record| record["kind"] == "event");
+    assert_eq!(Vec::from_iter(events.map(|event| &event["payload"])), [&Value::Null; 3]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn each_time_in_which_the_archive_was_off_is_a_gap_and_earlier_history_stays_in_reach() {
+    let mut it = Archived::start(&[]).await;
+    let receiver = Receiver::ok().await;
+    let endpoint = it.with_events("w", &receiver, 3).await;
+    let attempts = async |it: &Archived| it.service.call_endpoint(&endpoint, "GET", "/attempts", Value::Null).await;
+    let since = attempts(&it).await["reach"]["archive"]["since"].clone();
+    let _other = it.service.start_another(&[("RECADERO_PARTITIONS", "4")]).await;
+    for (pauses, first) in [(1, 3), (2, 6)] {
+        it.service.process.term(TIMEOUT).await;
+        let field = async || it.service.redis.cli(&["HGET", "recadero:meta", "archive_since_ms"]).await;
+        until("the archive is off", TIMEOUT, async || field().await == redis::Value::Nil).await;
+        it.publish("w", first..first + 3).await;
+        receiver.wait_for(first + 3, TIMEOUT).await;
+        it.service.process.restart().await;
+        let has_resumed = async || attempts(&it).await["reach"]["archive"]["since"] == since;
+        until("the archive has its beginning back", TIMEOUT, has_resumed).await;
+        it.until_archived(&endpoint).await;
+
+        let replay = json!({"archive": true, "dry_run": true, "filter": {"since": since}});
+        let counted = it.service.call_endpoint(&endpoint, "POST", "/replay", replay).await;
+        assert_eq!(counted["gaps"].as_array().map(Vec::len), Some(pauses), "{counted}");
+        let records = it.export(&["--workspace", "w", "--since", "2020-01-01"]).await;
+        assert_eq!(records.iter().filter(|record| record["kind"] == "gap").count(), pauses);
+    }
+}

@@ -327,9 +327,14 @@ impl Service {
         let record = settings.check(&self.policy.plans)?;
         let before = self.store.workspace(workspace).await?.unwrap_or_default();
         audit::describe_workspace_change(&before, &record);
-        if before.retention != record.retention && before.retention != Retention::default() {
-            // What the workspace did not keep must not return from files that were not cleaned yet.
-            self.mark_erased(workspace, Erased::Retention(before.retention)).await?;
+        if before.retention != record.retention {
+            // What the workspace does not keep must not return from files that were not cleaned yet, even if the setting is
+            // changed back or lost with the store.
+            for retention in [before.retention, record.retention] {
+                if retention != Retention::default() {
+                    self.mark_erased(workspace, Erased::Retention(retention)).await?;
+                }
+            }
         }
         self.store.put_workspace(workspace, &record).await?;
         Ok(self.state_of(Some(record)))

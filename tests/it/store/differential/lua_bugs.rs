@@ -38,7 +38,11 @@ const BUGS: &[Bug] = &[
     (61, "endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
     (61, "endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
     // dropped
-    (61, "if is_same then delete_dropped(endpoint, event.id) else", "if true then delete_dropped(endpoint, event.id) else"),
+    (
+        61,
+        "if is_same then delete_dropped(endpoint, event.id) else",
+        "if true then delete_dropped(endpoint, event.id) else",
+    ),
     // hand_over
     (2, "if is_leased(lane) then return handover_reply{result = HANDOVER_LEASED} end", ""),
     (
