@@ -251,7 +251,9 @@ async fn show(target: &Target) -> anyhow::Result<()> {
         None => target.logged(&client).await?,
     };
     if event.value("incomplete") == true {
-        eprintln!("warning: a part of the archive cannot be read, so deliveries and attempts may be missing");
+        eprintln!(
+            "warning: the archive has a gap or a part that cannot be read, so deliveries and attempts may be missing"
+        );
     }
     if target.json {
         let event = if target.endpoint.is_some() { event } else { with_endpoint_facts(target, &client, event).await };

@@ -113,6 +113,12 @@ impl Problem {
         field.and_then(|field| self.detail.strip_prefix(field)?.strip_prefix(": ")).unwrap_or(&self.detail)
     }
 
+    /// Adds a text to the end of the detail.
+    pub(crate) fn followed_by(mut self, text: &str) -> Self {
+        self.detail += text;
+        self
+    }
+
     /// The endpoint has no event with this id, or keeps nothing about it any more.
     pub fn no_event() -> Self {
         Self::new(Code::NotFound, "this endpoint has no event with this id, or no longer has a record of it")

@@ -216,13 +216,5 @@ async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize
         let decided = per_number(earlier.into_iter().chain([record]).collect());
         events.extend(decided.into_iter().filter(|event| event.state != EventState::Waiting));
     }
-    // A number without an end may have it in a gap. The event that follows it can have ended earlier, in another lane.
-    let unbroken =
-        events.iter().zip(after.saturating_add(1)..=u64::MAX).take_while(|(event, seq)| event.seq == *seq).count();
-    let mut is_incomplete = view.passed_over.has_any();
-    if unbroken < events.len() {
-        let since_ms = events[..unbroken].iter().map(|event| event.at_ms).min().unwrap_or(view.kept_since_ms());
-        is_incomplete |= !view.completeness(&(since_ms..u64::MAX)).await?.gaps.is_empty();
-    }
-    Ok((events, is_incomplete))
+    Ok((events, view.passed_over.has_any()))
 }

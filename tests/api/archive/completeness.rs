@@ -1,5 +1,7 @@
 //! An answer has all that was recorded, or says that it may not (contract, *When records cannot be read*).
 
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::{Partition, WorkspaceId};
 use serde_json::{Value, json};
 
@@ -14,7 +16,9 @@ promises! {
     a_deliverer_without_the_newest_file_writes_only_if_no_other_one_does,
     a_sequence_is_incomplete_if_only_waiting_events_follow_a_lost_number,
     a_sequence_is_incomplete_if_its_highest_number_may_be_lost,
+    a_sequence_is_incomplete_if_a_lost_number_has_ended_before_a_lower_one,
     attempts_are_incomplete_where_a_gap_may_have_had_some,
+    an_event_is_incomplete_if_a_gap_may_have_had_its_attempts,
     pages_from_the_newest_files_leave_out_no_attempt_and_no_number,
 }
 
@@ -222,6 +226,35 @@ async fn a_sequence_is_incomplete_if_its_highest_number_may_be_lost(kind: StoreK
     }
     let newer = it.endpoint().await;
     assert_eq!(it.get(&format!("{newer}/sequence")).await.body, json!({"data": [], "next_cursor": null}));
+}
+
+async fn a_sequence_is_incomplete_if_a_lost_number_has_ended_before_a_lower_one(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let body = r#"{"url": "https://r.example/", "events": ["*"], "lanes": 2}"#;
+    let created = it.post("/v1/workspaces/acme/endpoints", body).await;
+    let endpoint = format!("/v1/workspaces/acme/endpoints/{}", created.body["id"].as_str().unwrap());
+    it.append_to(&endpoint, 0, "slow", "{}").await;
+    it.after(HOUR).await.append_to(&endpoint, 1, "lost", "{}").await;
+    it.attempt_in(&endpoint, 1, Outcome::Delivered, AfterFailure::Drop).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.after(HOUR).await.attempt_in(&endpoint, 0, Outcome::Delivered, AfterFailure::Drop).await;
+    it.after(8 * DAY).await;
+    let page = it.get(&format!("{endpoint}/sequence")).await.body;
+    assert_eq!((page["data"].as_array().unwrap().len(), &page["incomplete"]), (1, &json!(true)), "{page}");
+}
+
+async fn an_event_is_incomplete_if_a_gap_may_have_had_its_attempts(kind: StoreKind) {
+    let (it, endpoint) = with_four_files(kind).await;
+    it.deliver_new(&endpoint, names("lost", 0..1)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.after(HOUR).await.deliver_new(&endpoint, names("later", 0..1)).await;
+    let event = async |id: &str| it.get(&format!("{endpoint}/events/{id}")).await.body;
+    assert_eq!(event("h3-0").await["incomplete"], Value::Null, "the store still has all rows");
+    it.after(8 * DAY).await;
+    assert_eq!(event("h3-0").await["incomplete"], true);
+    assert_eq!(event("later-0").await["incomplete"], Value::Null);
+    let lost = event("lost-0").await;
+    assert!(lost["detail"].as_str().unwrap().contains("gaps between 2026-01-01T04:00"), "{lost}");
 }
 
 async fn attempts_are_incomplete_where_a_gap_may_have_had_some(kind: StoreKind) {

@@ -151,22 +151,22 @@ impl Service {
         history.next = history.next.into_iter().chain(archived.next).min();
         history.events = per_number([archived.events, history.events].concat());
 
-        // The archive has checked the numbers up to its last one. Later ones may be missing too.
+        // A number that neither has may be in a gap of any time: lanes end their events in any order.
         let numbers = after.saturating_add(1)..=u64::MAX;
         let unbroken = history.events.iter().zip(numbers).take_while(|(event, seq)| event.seq == *seq).count();
         let known_until = after.saturating_add(unbroken as u64);
-        if is_incomplete || unbroken >= limit || known_until < last_seq {
+        if is_incomplete || unbroken >= limit {
             return Ok((history, is_incomplete));
         }
         let kept_since_ms = self.archive_reach(workspace).await?.map_or(0, |reach| reach.since_ms).max(created_ms);
-        let since_ms = history.events[..unbroken].iter().map(|event| event.at_ms).min().unwrap_or(kept_since_ms);
-        if archive.gaps(workspace, since_ms..u64::MAX).await.is_ok_and(|gaps| gaps.is_empty()) {
+        if archive.gaps(workspace, kept_since_ms..u64::MAX).await.is_ok_and(|gaps| gaps.is_empty()) {
             return Ok((history, false));
         }
         // The gap may have had the next number, unless the store still has this one and says that it is the highest.
         let last = self.store.history(workspace, endpoint, known_until.saturating_sub(1), 1).await?;
         let is_highest = last.next.is_none() && last.events.iter().any(|event| event.seq == known_until);
-        Ok((history, !is_highest))
+        let is_incomplete = unbroken < history.events.len() || !is_highest;
+        Ok((history, is_incomplete))
     }
 
     /// The period that the archive has of a workspace. `None` without an archive.

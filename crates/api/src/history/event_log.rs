@@ -304,12 +304,8 @@ pub async fn get(
 
 /// Names every reason why the log can lack an event of this workspace.
 async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<String, Problem> {
-    let mut detail = "the log has no such event: it was not received, or has expired or was erased".to_owned();
-    let gaps = service.event_log()?.gaps(workspace, 0..u64::MAX).await?;
-    if let Some((first, last)) = gaps.first().zip(gaps.last()) {
-        let (since, until) = (rfc3339(first.since_ms), rfc3339(last.until_ms));
-        detail = format!("{detail}. It may also be in one of the log's gaps between {since} and {until}");
-    }
+    let gaps = sentence_on_gaps(service, workspace).await?;
+    let detail = format!("the log has no such event: it was not received, or has expired or was erased{gaps}");
     let unrouted = if !service.keeps_unrouted_events() {
         UNROUTED_NOT_KEPT
     } else if service.workspace(workspace).await?.is_entitled {
@@ -318,6 +314,15 @@ async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<Str
         PLAN_KEEPS_NOTHING
     };
     Ok(format!("{detail}. Also, {unrouted}"))
+}
+
+/// What follows the statement that an event was not found. It is empty unless there is an archive with gaps.
+pub(super) async fn sentence_on_gaps(service: &Service, workspace: &WorkspaceId) -> Result<String, Problem> {
+    let Some(archive) = service.archive() else { return Ok(String::new()) };
+    let gaps = archive.gaps(workspace, 0..u64::MAX).await?;
+    let Some((first, last)) = gaps.first().zip(gaps.last()) else { return Ok(String::new()) };
+    let (since, until) = (rfc3339(first.since_ms), rfc3339(last.until_ms));
+    Ok(format!(". It may also be in one of the log's gaps between {since} and {until}"))
 }
 
 /// A cursor names its workspace, because it would skip events in the log of another.

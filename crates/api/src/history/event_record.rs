@@ -7,7 +7,7 @@ use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::archive::ArchivedEvent;
 use recadero_core::store::event_state::{Fact, FactsOfId, Origin};
 use recadero_core::store::history::{EventState, PastEvent};
-use recadero_core::store::journal::as_resent;
+use recadero_core::store::journal::{Gap, as_resent};
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, DroppedEvent};
@@ -36,6 +36,8 @@ pub struct EventRecord {
     /// Whether attempts may be missing, because the archive or a part of it cannot be read, or the search of the
     /// backlog did not finish.
     pub is_incomplete: bool,
+    /// The gaps of the archive that may have had attempts which the store lacks too.
+    pub gaps: Vec<Gap>,
 }
 
 /// What the store has about the events with one id.
@@ -200,7 +202,16 @@ impl Service {
         let located =
             stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));
         is_incomplete |= archived.is_incomplete;
-        Ok(Some(EventRecord { event_type, state, located, attempts: stored.attempts, is_incomplete }))
+        let mut gaps = Vec::new();
+        if let Some(archive) = self.archive()
+            && let Some(until_ms) = log.missing_until_ms.filter(|until_ms| *until_ms >= received_ms)
+        {
+            match archive.gaps(workspace, received_ms..until_ms.saturating_add(1)).await {
+                Ok(found) => gaps = found,
+                Err(_) => is_incomplete = true,
+            }
+        }
+        Ok(Some(EventRecord { event_type, state, located, attempts: stored.attempts, is_incomplete, gaps }))
     }
 
     /// Whether the archive has been complete since an event arrived. The store's log, which has no index, is then not read.

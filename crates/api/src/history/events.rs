@@ -69,8 +69,8 @@ pub struct EventView {
     settings_changed: bool,
     /// All attempts for the event in the log, newest first.
     attempts: Vec<AttemptView>,
-    /// Present and true if attempts may be missing, because the archive or one of its files cannot be read, or if the
-    /// search of a long queue did not finish.
+    /// Present and true if attempts may be missing, because the archive has a gap or cannot be read, or if the search of a
+    /// long queue did not finish.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     incomplete: bool,
 }
@@ -174,8 +174,11 @@ impl Service {
     /// What the API shows of an event. Its payload is hidden from callers who may not read it.
     pub(crate) async fn event_view(&self, caller: &Caller, at: EventPath) -> Result<EventView, Problem> {
         let config = self.endpoint(&at.workspace, &at.endpoint).await?.config;
-        let EventRecord { event_type, state, located, attempts, is_incomplete } =
-            self.event_record(&at.workspace, &at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)?;
+        let Some(record) = self.event_record(&at.workspace, &at.endpoint, &at.event).await? else {
+            let gaps = super::event_log::sentence_on_gaps(self, &at.workspace).await?;
+            return Err(Problem::no_event().followed_by(&gaps));
+        };
+        let EventRecord { event_type, state, located, attempts, is_incomplete, gaps } = record;
         let (event, place) = located.map_or((None, None), |located| (Some(located.event), located.place));
         let may_read = caller.has(Scopes::PAYLOADS_READ);
         let newest = attempts.iter().find(|row| !row.row.outcome.is_skip());
@@ -202,7 +205,7 @@ impl Service {
             reason: state.and_then(EventState::reason),
             url: newest.and_then(|newest| url_of(newest, &config)).map(str::to_owned),
             settings_changed: has_own_headers && newest.is_some_and(|newest| has_changed_since(newest, &config)),
-            incomplete: is_incomplete,
+            incomplete: is_incomplete || !gaps.is_empty(),
             event_id: at.event,
             received_at: event.as_ref().map(|event| rfc3339(event.at_ms)),
             payload: event.filter(|_| may_read).and_then(|event| serde_json::from_slice(&event.body).ok()),

@@ -68,6 +68,7 @@ struct EventPage {
     /// Why it was dropped.
     reason: Option<Text>,
     is_incomplete: bool,
+    gaps: Vec<(Timestamp, Timestamp)>,
     can_resend: bool,
     can_retry: bool,
     /// Whether it has failed and is first in its lane, and the user may skip it.
@@ -116,7 +117,7 @@ async fn event(
     let record = record.ok_or_else(|| not_found(&service))?;
     let wait = Wait::of(&endpoint, record.located.as_ref(), record.attempts.first());
     let badge = detailed_badge(texts, &record, wait);
-    let EventRecord { event_type, state, located, mut attempts, is_incomplete } = record;
+    let EventRecord { event_type, state, located, mut attempts, is_incomplete, gaps } = record;
     if located.is_none() {
         audit::describe_void();
     }
@@ -178,6 +179,7 @@ async fn event(
         reason: if let Some(EventState::Dropped(reason)) = state { Some(reason_name(texts, reason)) } else { None },
         copy_state: if state == Some(EventState::Delivered) { wait.map(|wait| wait.badge(texts)) } else { None },
         is_incomplete,
+        gaps: gaps.iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect(),
         // An event that is in the queue is sent anyway, and one that was skipped would be skipped again.
         can_resend: may_act
             && stored.is_some()
