@@ -23,13 +23,14 @@ local function average_shared_bytes(endpoint, events, samples_max, metadata_at)
   return sum / samples
 end
 
--- Returns the average bytes of the events in a list.
+local function near_end(index, events)
+  return index < events / 2 and math.min(index, SAMPLE_DEPTH_MAX) or math.max(index, events - SAMPLE_DEPTH_MAX)
+end
+
+-- Returns the average bytes of the events in a list. Redis extrapolates them from the first ones.
 local function bytes_per_event(endpoint, list, events, samples_max)
   if events == 0 then return 0 end
-  local function metadata_at(index)
-    local near_end = index < events / 2 and math.min(index, SAMPLE_DEPTH_MAX) or math.max(index, events - SAMPLE_DEPTH_MAX)
-    return call('LINDEX', list, 2 * near_end)
-  end
+  local function metadata_at(index) return call('LINDEX', list, 2 * near_end(index, events)) end
   return memory_of(list, events, EVENT_BYTES) / events + average_shared_bytes(endpoint, events, samples_max, metadata_at)
 end
 
@@ -64,8 +65,10 @@ local function footprint_of(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     local each = bytes_per_event(endpoint, lane.queue, lane.kept_events + lane.waiting_events, samples_max)
     local leased, aside = lane.attempt == NO_ATTEMPT and 0 or 1 + lane.followers, call('LLEN', lane.kept) / 2
-    waiting = waiting + each * lane.waiting_events
-    unleased = unleased + each * math.max(0, lane.waiting_events - leased)
+    -- A large head must not count for all events behind it.
+    local each_waiting = math.min(each, EVENT_BYTES + 1.25 * lane.waiting_bytes / math.max(1, lane.waiting_events))
+    waiting = waiting + each_waiting * lane.waiting_events
+    unleased = unleased + each_waiting * math.max(0, lane.waiting_events - leased)
     if lane.kept_events > 0 and is_complete(lane) then payloads = payloads + each * lane.kept_events end
     payloads = payloads + aside * bytes_per_event(endpoint, lane.kept, aside, 1)
   end
