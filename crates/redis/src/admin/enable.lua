@@ -67,11 +67,13 @@ local function discard_some()
   local unlisted = left - math.max(policy.dropped_events, policy.log_events)
   local count = oldest and unlisted > args.limit and drop_unlisted(oldest, lowest + unlisted) or 0
   if count > 0 then return count, left - count end
-  local function has_waited(event) return event.seq <= discard.last_seq end
+  local function waiting_bytes() return select(2, sum_backlog(endpoint.lanes)) end
+  local bytes_min = waiting_bytes() - seeking.BYTES_PER_READ
+  local function is_next(event) return event.seq <= discard.last_seq and waiting_bytes() > bytes_min end
   local function has_no_lease(lane) return not is_leased(lane) end
-  local limit = oldest and readable_events(oldest, args.limit) or args.limit
-  count = drop_oldest(endpoint, limit, 'discarded', true, has_waited, has_no_lease)
-  return count, count == limit and math.max(0, left - count)
+  count = drop_oldest(endpoint, args.limit, 'discarded', true, is_next, has_no_lease)
+  local is_step_full = count == args.limit or waiting_bytes() <= bytes_min
+  return count, is_step_full and math.max(0, left - count)
 end
 
 local dropped, left = 0, nil

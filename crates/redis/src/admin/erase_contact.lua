@@ -53,8 +53,7 @@ local function erase_from_list(lane, list, after)
   local count = math.floor(call('LLEN', list) / 2)
   local first = seek(list, 0, count, after + 1)
   local scale = count > LONG_LIST and 2 or 1
-  local limit = readable_events(lane, rest * scale)
-  local elements = first < count and call('LRANGE', list, 2 * first, 2 * (first + limit) - 1) or {}
+  local elements = first < count and read_events(lane, list, first, count, rest * scale) or {}
   local waiting_before, is_head_erased, last = waiting, false, nil
   for i = 1, #elements, 2 do
     local event = string.find(elements[i], contact, 1, true) and read_metadata(elements[i])
@@ -73,7 +72,8 @@ local function erase_from_list(lane, list, after)
     if rest <= 0 then break end
   end
   if waiting > waiting_before then interrupt(lane, is_head_erased) end
-  rest = #elements == 2 * limit and 0 or math.ceil(rest)
+  local is_step_over = first + #elements / 2 < count or seeking.bytes >= seeking.BYTES_PER_READ
+  rest = last and is_step_over and 0 or math.ceil(rest)
   return rest <= 0 and seq_of(last) or nil
 end
 

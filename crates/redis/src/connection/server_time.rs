@@ -14,7 +14,7 @@ local time, cpu = redis.call('TIME'), 0
 for seconds in string.gmatch(tostring(redis.pcall('INFO', 'cpu')), 'main_thread:([%d.]+)') do cpu = cpu + seconds end
 return {time[1] * 1000000 + time[2], cpu * 1000000}";
 
-/// A longer time between two readings comes from a pause of the server or a step of its clock.
+/// A longer time on the clock between two readings may come from a pause of the server or a step of its clock.
 const ELAPSED_US_MAX: u64 = 50_000;
 
 /// One of this many parts of the elapsed time always counts, so that scans cannot occupy a server that gets little CPU.
@@ -38,7 +38,7 @@ impl ServerTime {
         if before.cpu_us == 0 {
             return elapsed_us;
         }
-        self.cpu_us.saturating_sub(before.cpu_us).clamp(elapsed_us / ELAPSED_PARTS, ELAPSED_US_MAX)
+        self.cpu_us.saturating_sub(before.cpu_us).max(elapsed_us / ELAPSED_PARTS)
     }
 }
 
@@ -54,6 +54,11 @@ mod tests {
     fn waiting_for_a_core_counts_only_if_the_server_gets_very_little() {
         assert_eq!(used_us(12_000, [1_000, 4_000]), 3_000);
         assert_eq!(used_us(30_000, [1_000, 4_000]), 6_000);
+    }
+
+    #[test]
+    fn a_long_script_counts_in_full() {
+        assert_eq!(used_us(400_000, [1_000, 301_000]), 300_000);
     }
 
     #[test]

@@ -7,10 +7,8 @@
 --@keys endpoint key dropped dropped_bodies resent
 --@keys lane queue kept
 --@include kept backlog retry waiting
--- A call examines about this many events and bytes. It has to find its start in each lane, so it examines more if there
--- are many.
+-- A call examines about this many events. It has to find its start in each lane, so it examines more if there are many.
 local EVENTS_PER_CALL = math.min(1000, math.max(128, 16 * #lanes))
-local BYTES_PER_CALL = 1024 * EVENTS_PER_CALL
 local endpoint, id = endpoints[1], args.event
 if not exists(endpoint) then return located_reply{} end
 
@@ -62,20 +60,20 @@ end
 
 local rests, searched = {}, 0
 
--- Searches the events with the lowest numbers, and notes the rest of each lane.
+-- Searches the events with the lowest numbers, and notes the rest of each lane. No budget pays for this, so it reads no bodies.
 local function find_in_front()
   local first_seq = math.huge
   for _, lane in ipairs(endpoint.lanes) do
     local _, seq = first_from(lane, 0)
     first_seq = math.min(first_seq, seq or first_seq)
   end
-  local events, bytes = sum_backlog(endpoint.lanes)
-  local count = math.max(1, math.min(EVENTS_PER_CALL, math.floor(BYTES_PER_CALL * events / math.max(bytes, 1))))
-  local end_seq = events > count and first_seq + count or math.huge
+  local end_seq = sum_backlog(endpoint.lanes) > EVENTS_PER_CALL and first_seq + EVENTS_PER_CALL or math.huge
   local found_lane, found_position
   for _, lane in ipairs(endpoint.lanes) do
     local position = 0
-    for metadata in waiting_from(lane, 0, math.ceil(count / #lanes) + 1) do
+    while position < lane.waiting_events do
+      local metadata = waiting_metadata(lane, position)
+      if not metadata then break end
       local seq = seq_of(metadata)
       if seq >= end_seq then
         rests[#rests + 1] = rest_reply{lane = lane_name(lane), from = seq, events = lane.waiting_events - position}

@@ -32,6 +32,6 @@ for i, seq in ipairs(args.numbers) do
     end
   end
   examined = i
-  if seeking.cost >= COST_PER_STEP then break end
+  if seeking.cost >= COST_PER_STEP or seeking.bytes >= seeking.BYTES_PER_READ then break end
 end
 return waiting_reply{numbers = waiting, examined = examined}

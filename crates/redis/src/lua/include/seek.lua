@@ -4,8 +4,12 @@
 -- functions use few commands, and count what they cost.
 --@include queue
 
--- The cost so far, in units of reading one event. Walking past `EVENTS_PER_UNIT` events costs as much.
-local seeking = {cost = 0, EVENTS_PER_UNIT = 2000, BYTES_PER_READ = 2097152, LARGE_BYTES = 16384, GUESSES_MAX = 8}
+-- The cost so far, in units of reading one event. Walking past `EVENTS_PER_UNIT` events costs as much. `bytes` is the
+-- size of what was read.
+local seeking = {
+  cost = 0, bytes = 0, EVENTS_PER_UNIT = 2000, BYTES_PER_READ = 2097152, EVENTS_PER_COMMAND = 32, LARGE_BYTES = 16384,
+  GUESSES_MAX = 8,
+}
 
 -- Returns the cost of one command at a position of a list with `count` events.
 local function seek_cost(position, count) return 2 + math.floor(math.min(position, count - position) / seeking.EVENTS_PER_UNIT) end
@@ -49,17 +53,27 @@ end
 
 local function average_bytes(lane) return math.max(1, lane.waiting_bytes / math.max(1, lane.waiting_events)) end
 
--- Returns how many of a lane's events one command may read: at least one, and at most `wanted`.
-local function readable_events(lane, wanted)
-  return math.max(1, math.floor(math.min(wanted, seeking.BYTES_PER_READ / average_bytes(lane))))
+-- Returns metadata and body of the next events of a lane's list with `count` events: at least one, and at most `wanted`.
+--
+-- Events can be much larger than their average. So each command reads only enough to be worth its walk, and the bytes are
+-- counted in between.
+local function read_events(lane, list, position, count, wanted)
+  local rest = math.max(1, math.floor(math.min(wanted, seeking.BYTES_PER_READ / average_bytes(lane))))
+  local walk, elements, length, bytes = seek_cost(position, count), {}, 0, 0
+  repeat
+    local events = math.min(rest, math.max(seeking.EVENTS_PER_COMMAND, 3 * walk))
+    local first = 2 * position + length
+    local part = call('LRANGE', list, decimal(first), decimal(first + 2 * events - 1))
+    for i = 1, #part do elements[length + i], bytes = part[i], bytes + #part[i] end
+    length, rest, seeking.cost = length + #part, rest - events, seeking.cost + walk + #part / 2
+  until rest == 0 or #part < 2 * events or bytes >= seeking.BYTES_PER_READ
+  seeking.bytes = seeking.bytes + bytes
+  return elements
 end
 
--- Returns metadata and body of the next waiting events from a position on, at most `wanted`.
+-- The same for the waiting events.
 local function read_waiting(lane, position, wanted)
-  local first = 2 * (lane.kept_events + position)
-  local elements = call('LRANGE', lane.queue, decimal(first), decimal(first + 2 * readable_events(lane, wanted) - 1))
-  seeking.cost = seeking.cost + seek_cost(position, lane.waiting_events) + #elements / 2
-  return elements
+  return read_events(lane, lane.queue, lane.kept_events + position, lane.kept_events + lane.waiting_events, wanted)
 end
 
 -- Iterates over the metadata of the waiting events from a position on. The caller will probably take `expected` of them.
@@ -69,7 +83,7 @@ local function waiting_from(lane, position, expected)
     if position >= lane.waiting_events then return nil end
     if not elements[index] then
       -- Reading a large body costs more than walking to the next event.
-      local is_large = average_bytes(lane) > seeking.LARGE_BYTES
+      local is_large = average_bytes(lane) > seeking.LARGE_BYTES or seeking.bytes >= seeking.BYTES_PER_READ
       elements = is_large and {waiting_metadata(lane, position)} or read_waiting(lane, position, expected)
       index, expected = 1, 2 * expected
     end
