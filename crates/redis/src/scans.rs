@@ -49,6 +49,7 @@ pub(crate) enum Scan {
     /// Reads a log, the dropped list, or events by their numbers.
     List,
     Erasure,
+    /// Drops waiting events, on request or because of their age.
     Discard,
     /// Moves or deletes events while somebody waits for the end, as a restore does. It may run ahead of the budget.
     Move,
@@ -113,17 +114,36 @@ impl RedisStore {
         }
         let account = self.scans.account(workspace, kind);
         let mut next_step_at = account.next_step_at.lock().await;
+        self.settle_account(workspace, kind, &account, &mut next_step_at).await;
+        if *next_step_at > Instant::now() {
+            tokio::time::sleep_until(*next_step_at).await;
+        }
+        Box::pin(step(self.charged_to(&account))).await
+    }
+
+    /// Returns a store for one step of a scan, if the budget allows that at once. It is for callers who serve other workspaces too.
+    pub(crate) async fn for_step_without_waiting(&self, workspace: &WorkspaceId, kind: Scan) -> Option<Self> {
+        if self.script_clock.is_some() {
+            return Some(self.clone());
+        }
+        let account = self.scans.account(workspace, kind);
+        let mut next_step_at = account.next_step_at.try_lock().ok()?;
+        self.settle_account(workspace, kind, &account, &mut next_step_at).await;
+        (*next_step_at <= Instant::now()).then(|| self.charged_to(&account))
+    }
+
+    /// Charges the time that earlier steps have used, which decides when the next one may begin.
+    async fn settle_account(&self, workspace: &WorkspaceId, kind: Scan, account: &Account, next_step_at: &mut Instant) {
         let used = Duration::from_micros(account.uncharged_us.load(Ordering::Relaxed));
         if used >= CHARGE_MIN {
             account.uncharged_us.store(0, Ordering::Relaxed);
             let wait = self.charge(workspace, kind, used).await;
             *next_step_at = Instant::now() + wait;
         }
-        if *next_step_at > Instant::now() {
-            tokio::time::sleep_until(*next_step_at).await;
-        }
-        let connections = self.connections.metered_by(account.uncharged_us.clone());
-        Box::pin(step(Self { connections, ..self.clone() })).await
+    }
+
+    fn charged_to(&self, account: &Account) -> Self {
+        Self { connections: self.connections.metered_by(account.uncharged_us.clone()), ..self.clone() }
     }
 
     /// A step that is a [change](Self::change).

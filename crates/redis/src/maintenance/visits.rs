@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use recadero_core::clock::millis;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::leases::clock_steps::WaitLimits;
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::memory_pressure::report::{EndpointMemory, Footprint};
@@ -18,6 +19,7 @@ use super::EndpointPath as Path;
 use super::scripts::{LongestWaits, Maintain, VisitReply};
 use crate::RedisStore;
 use crate::generations::Generations;
+use crate::scans::Scan;
 use crate::scripts::replies::Caught;
 
 /// The maximum number of steps in one visit to endpoints. The next pass continues.
@@ -135,13 +137,24 @@ impl RedisStore {
         let call =
             self.frame_call(&frame.sorted(), &Maintain { limit: EXPIRED_PER_STEP, trusted_until_ms, wait_limits });
         let mut last = MaintenanceStep::default();
+        // The workspace whose expired events have filled the previous step.
+        let mut expiring: Option<&WorkspaceId> = None;
         for _ in 0..MAINTAIN_STEPS_MAX {
-            let reply = self.connections.run(&call).await?;
+            let reply = match expiring.take() {
+                None => self.connections.run(&call).await?,
+                Some(workspace) => match self.for_step_without_waiting(workspace, Scan::Discard).await {
+                    Some(store) => store.connections.run(&call).await?,
+                    None => break,
+                },
+            };
             step.has_shortened_waits |= reply.has_shortened_waits;
             step.ready.extend(reply.ready);
             last = MaintenanceStep::default();
             for ((path, _), VisitReply { dropped: count, state }) in endpoints.iter().zip(reply.visits) {
                 let (workspace, endpoint) = path;
+                if count > EXPIRED_PER_STEP as u64 / 2 {
+                    expiring = Some(workspace);
+                }
                 if count > 0 {
                     let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
                     let dropped = DroppedEvents { reason: DropReason::BacklogAge, workspace, endpoint, count };
