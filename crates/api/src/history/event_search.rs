@@ -158,6 +158,13 @@ impl Service {
         if stored.events.is_empty() && stored.unfinished.left > 0 {
             return Err(unfinished(stored.unfinished));
         }
+        if let Some((searched, total)) = stored.endpoints
+            && stored.has_timed_out
+            && stored.events.is_empty()
+        {
+            let detail = format!("searched {searched} of {total} endpoints before the time was over; try again later");
+            return Err(Problem::new(Code::TimedOut, detail));
+        }
         let Some(event) = stored.events.pop() else { return in_log.map(|_| None) };
         let is_incomplete = in_log.is_err() || stored.is_incomplete;
         let reach = SearchReach { is_incomplete, stored: Some(stored), ..SearchReach::default() };
@@ -180,7 +187,7 @@ impl Service {
         }
         let mut stored = self.stored_events(workspace, &wanted).await?;
         found.events.extend(stored.events.drain(..).map(FoundEvent::from).filter(|event| event.fits(&search.query)));
-        if !is_log_whole || stored.unfinished.left > 0 {
+        if !is_log_whole || stored.unfinished.left > 0 || stored.has_timed_out {
             reach.is_incomplete |= stored.is_incomplete;
             reach.stored = Some(stored);
         }

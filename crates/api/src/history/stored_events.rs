@@ -14,8 +14,10 @@ use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::scans::{Lookup, Matches, Progress};
+use tokio::time::timeout;
 
 use crate::history::event_record::StoredRecords;
+use crate::serve::admit::read_time_left;
 use crate::{Problem, Service};
 
 /// The number of a workspace's endpoints that are searched, and of the reads at the same time.
@@ -63,6 +65,8 @@ pub struct StoredEvents {
     pub complete_since_ms: Option<u64>,
     /// Whether an endpoint could not be read.
     pub is_incomplete: bool,
+    /// Whether the request's time was over before all endpoints were searched.
+    pub has_timed_out: bool,
 }
 
 /// What an endpoint has of the wanted events.
@@ -79,30 +83,32 @@ impl Service {
         let searched: Vec<_> = ids.iter().take(ENDPOINTS_MAX).map(|id| (workspace.clone(), id.clone())).collect();
         let omissions = self.omissions();
         let endpoints = self.readable_endpoints(&searched, &omissions).await;
-        let mut found = StoredEvents {
-            endpoints: (ids.len() > ENDPOINTS_MAX).then_some((ENDPOINTS_MAX, ids.len())),
-            is_incomplete: omissions.is_incomplete(),
-            ..StoredEvents::default()
-        };
+        let mut found = StoredEvents { is_incomplete: omissions.is_incomplete(), ..StoredEvents::default() };
+        let mut too_late = 0;
         // The queues come first: an event that leaves one meanwhile is then in the log.
         let mut with_waiting = Vec::new();
         for (_, endpoint) in endpoints {
-            match self.waiting_of_contact(workspace, &endpoint, wanted).await {
-                Ok(Matches { events: waiting, left }) => {
+            match timeout(read_time_left(), self.waiting_of_contact(workspace, &endpoint, wanted)).await {
+                Ok(Ok(Matches { events: waiting, left })) => {
                     found.waiting_left += left;
                     with_waiting.push((endpoint, waiting));
                 }
                 // The log has the cause.
-                Err(_) => found.is_incomplete = true,
+                Ok(Err(_)) => found.is_incomplete = true,
+                Err(_) => too_late += 1,
             }
         }
         let read = async |(endpoint, waiting): (Endpoint, Vec<PastEvent>)| {
-            let records = self.records_of(workspace, &endpoint, wanted, waiting).await;
+            let records = timeout(read_time_left(), self.records_of(workspace, &endpoint, wanted, waiting)).await;
             (endpoint.id, records)
         };
         let all: Vec<_> = stream::iter(with_waiting).map(read).buffered(CONCURRENT_READS).collect().await;
         let mut events: HashMap<EventId, StoredEvent> = HashMap::new();
         for (endpoint, records) in all {
+            let Ok(records) = records else {
+                too_late += 1;
+                continue;
+            };
             let Ok(records) = records else {
                 found.is_incomplete = true;
                 continue;
@@ -118,6 +124,9 @@ impl Service {
                 event.deliveries.push((endpoint.clone(), records.state()));
             }
         }
+        let count = searched.len() - too_late;
+        found.endpoints = (count < ids.len()).then_some((count, ids.len()));
+        found.has_timed_out = too_late > 0;
         found.events = events.into_values().collect();
         found.events.sort_by_key(|event| Reverse((event.at_ms, event.id.clone())));
         Ok(found)

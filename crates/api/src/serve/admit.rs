@@ -49,6 +49,9 @@ const CONCURRENT_REQUESTS_MAX: usize = 4;
 /// The time from the arrival of a request after which its scans stop, so that it can still say how far they have come.
 const SCAN_TIME_MAX: Duration = Duration::from_secs(13);
 
+/// The same for the reads of logs and dropped lists that follow a scan.
+const READ_TIME_MAX: Duration = Duration::from_secs(15);
+
 /// A request that is being processed.
 struct Admitted {
     arrived_at: Instant,
@@ -61,7 +64,16 @@ tokio::task_local! {
 
 /// The time that the current request has left for scans. A call of the library has no limit.
 pub(crate) fn scan_time_left() -> Duration {
-    ADMITTED.try_with(|request| SCAN_TIME_MAX.saturating_sub(request.arrived_at.elapsed())).unwrap_or(Duration::MAX)
+    time_left(SCAN_TIME_MAX)
+}
+
+/// The same for reads of logs and dropped lists.
+pub(crate) fn read_time_left() -> Duration {
+    time_left(READ_TIME_MAX)
+}
+
+fn time_left(time_max: Duration) -> Duration {
+    ADMITTED.try_with(|request| time_max.saturating_sub(request.arrived_at.elapsed())).unwrap_or(Duration::MAX)
 }
 
 /// Lets the client's next request begin, because the store paces the rest of this one. Returns the time that is left for it.
