@@ -162,7 +162,8 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     // An id can return after the dedupe window. The latest event counts.
     keys.extend(queued.pop());
     let mut entries = view.scan_for(&keys).await?;
-    let mut found = ArchivedEvent { erased_ms: view.erased_ms, ..ArchivedEvent::default() };
+    let mut found =
+        ArchivedEvent { erased_ms: view.erased_ms, kept_since_ms: view.kept_since_ms(), ..ArchivedEvent::default() };
     let mut received_ms = 0;
     for key in &keys {
         let Some(entry) = entries.get(key).await? else { continue };

@@ -85,3 +85,15 @@ async fn requests_that_run_out_of_time_say_how_far_they_came() {
     tokio::time::timeout(Duration::from_secs(60), enabled).await.expect("the discard ends");
     assert_eq!(service.get(&endpoint).await.body["backlog"]["events"], 0);
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_waiting_event_is_found_although_an_earlier_retention_hides_it_in_the_archive() {
+    let it = Archived::start(StoreKind::Redis).await;
+    let endpoint = long_backlog(it.after(HOUR).await).await;
+    it.after(25 * HOUR).await;
+    for settings in [r#"{"plan": "advanced", "log_days": 1}"#, r#"{"plan": "advanced"}"#] {
+        assert_eq!(it.put("/v1/workspaces/acme", settings).await.status, 200);
+    }
+    assert_eq!(it.get(&format!("{endpoint}/events/e2400")).await.body["queue"]["events_ahead"], 2_400);
+}

@@ -85,7 +85,9 @@ impl Service {
         // An event with this id can only wait unnoticed if it arrived at a time that the archive lacks.
         let oldest_ms = self.endpoint(workspace, endpoint).await?.oldest_ms.unwrap_or(u64::MAX);
         let since_ms = oldest_ms.max(archived.event.map_or(0, |latest| latest.at_ms));
-        let is_complete = !archived.is_incomplete && self.is_archived_since(workspace, since_ms).await?;
+        let is_complete = !archived.is_incomplete
+            && archived.kept_since_ms <= since_ms
+            && self.is_archived_since(workspace, since_ms).await?;
         Ok(is_complete.then_some(Lookup::Absent))
     }
 
