@@ -56,7 +56,7 @@ use recadero_core::reporting::notice::Channel;
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::records::Consequence;
-use recadero_core::store::scans::{Enabling, Lookup, Matches, Scope};
+use recadero_core::store::scans::{Discard, Enabling, Lookup, Matches, Scope};
 use tokio::sync::mpsc;
 
 use crate::op_log::{self, ALL, Op, OpLog, format_reply};
@@ -789,6 +789,9 @@ impl AdminStore for Connection {
     ) -> Result<Option<Enabling>> {
         let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
         Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
+    }
+    async fn discard(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId, _epoch: u64) -> Result<Option<Discard>> {
+        Ok(None)
     }
     async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
         self.memory().switch(workspace, endpoint, to).await

@@ -11,6 +11,7 @@ use recadero_core::parsing::input::typed::clean;
 use recadero_core::settings::subscription::is_subscribed;
 use recadero_core::store::StoreError;
 use recadero_core::store::records::{Config, Endpoint, PutResult};
+use recadero_core::store::scans::Discard;
 use recadero_core::store::seek::Seek;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -137,8 +138,12 @@ pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Resul
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let lost = service.lost(&at.workspace, &endpoint).await?;
     let forecast = service.forecast(&at.workspace, &endpoint).await?;
+    let discard = service.discard(&at.workspace, &endpoint).await?;
     let mut view = EndpointView::tagged(endpoint, &service);
     view.body.lost = lost.map(Into::into);
+    if let Some(discard) = discard {
+        view.body.health.add_discard(discard);
+    }
     if let Some(forecast) = forecast {
         view.body.health.add_forecast(forecast);
     }
@@ -211,6 +216,9 @@ pub async fn enable(
     }
     let enabled = service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
     let mut view = EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service);
+    if enabled.is_pending {
+        view.body.health.add_discard(Discard { enables: true });
+    }
     if backlog == Backlog::All {
         view.body.add_restoration(enabled);
     }

@@ -25,7 +25,7 @@ use recadero_core::store::records::{
     Switched, TEST_REPEAT_ROWS, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
-use recadero_core::store::scans::Enabling;
+use recadero_core::store::scans::{Discard, Enabling};
 use recadero_core::store::{AdminStore, Result};
 use redis::Value;
 
@@ -93,6 +93,10 @@ impl AdminStore for RedisStore {
         time_max: Duration,
     ) -> Result<Option<Enabling>> {
         self.enable_in_steps(workspace, endpoint, discard, time_max).await
+    }
+
+    async fn discard(&self, workspace: &WorkspaceId, endpoint: &EndpointId, epoch: u64) -> Result<Option<Discard>> {
+        self.read_discard(workspace, endpoint, epoch).await
     }
 
     async fn restore(

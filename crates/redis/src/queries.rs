@@ -203,6 +203,7 @@ impl QueryStore for RedisStore {
             earlier: Reading { at_ms: it.earlier_ms, last_seq: it.earlier_seq, waiting: it.earlier_waiting },
             now: Reading { at_ms: it.now_ms, last_seq: it.last_seq, waiting: it.waiting },
             longest_lane: it.longest_lane,
+            is_full: it.is_full,
         }))
     }
 

@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use rand::RngExt as _;
+use recadero::store::append::Append;
 use recadero::store::redis::RedisStore;
 use recadero_core::clock::Clock;
 use recadero_core::ids::ContactHash;
@@ -11,13 +13,13 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::erasure::ErasurePosition;
-use recadero_core::store::scans::{Lookup, Scope};
+use recadero_core::store::scans::{Discard, Lookup, Scope};
 use recadero_core::store::{AdminStore, ErasureStore, QueryStore};
 use tokio::sync::Notify;
 
 use super::backends::{open_redis, redis_options};
 use super::redis_data::key;
-use super::store_fixture::{MINUTE, StoreFixture, contact, ep, erase_contact, ev, ws};
+use super::store_fixture::{MINUTE, StoreFixture, contact, ep, erase_contact, ev, partition_of, ws};
 
 const EVENTS: u64 = 7_000;
 const LISTED: u64 = 300;
@@ -221,4 +223,64 @@ async fn the_searches_of_all_processes_share_a_budget_that_leaves_room_for_erasu
         () = searches => panic!("the searches have not waited, or the erasure has waited for them"),
         () = erasure => {}
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_running_discard_can_be_read() {
+    let fixture = long_backlog().await;
+    let discard = async || {
+        let epoch = fixture.endpoint("ep_a").await.enable_epoch;
+        fixture.store.discard(&ws("w"), &ep("ep_a"), epoch).await.unwrap()
+    };
+    assert_eq!(discard().await, None);
+    begin_discard(&fixture).await;
+    assert_eq!(discard().await, Some(Discard { enables: true }));
+    fixture.disable("ep_a").await;
+    assert_eq!(discard().await, Some(Discard { enables: false }));
+    let_maintenance_finish(&fixture).await;
+    assert_eq!(discard().await, None);
+}
+
+/// A disabled endpoint with `large` events of 200 kB in front of 2,000 of 1 kB. Compression saves little of them.
+async fn large_events_in_front(mut policy: Policy, large: usize) -> StoreFixture {
+    policy.gentle_enable = false;
+    let fixture = StoreFixture::open_with(&open_redis, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.disable("ep_a").await;
+    let mut events = Vec::new();
+    for number in 0..large + 2_000 {
+        let size = if number < large { 200_000 } else { 1_000 };
+        let body: Vec<u8> = rand::rng().sample_iter(rand::distr::Alphanumeric).take(size).collect();
+        events.push(Append { body: body.into(), ..fixture.event("w", &format!("e{number}"), contact(1)).await });
+    }
+    for some in events.chunks(20) {
+        fixture.append(some).await;
+    }
+    fixture
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn one_large_head_does_not_inflate_the_memory_of_a_borrower() {
+    let mut policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), ..Policy::default() };
+    policy.limits.backlog_events = 100;
+    let fixture = large_events_in_front(policy, 1).await;
+    let borrower = fixture.store.borrowers(&[partition_of("w")]).await.unwrap().remove(0);
+    assert!((1_400_000..2_600_000).contains(&borrower.memory), "{borrower:?}");
+    let footprint = fixture.run_maintenance().await.memory[0].footprint;
+    assert!(footprint.waiting < 4_000_000, "{footprint:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_step_ends_early_among_events_that_are_larger_than_their_average() {
+    let fixture = large_events_in_front(Policy::default(), 80).await;
+    let (w, a) = (ws("w"), ep("ep_a"));
+    let step = fixture.store.enable_within(&w, &a, true, Duration::ZERO).await.unwrap().unwrap();
+    assert!(step.is_pending && step.switched.discarded <= 11, "{step:?}");
+
+    let fixture = large_events_in_front(Policy::default(), 80).await;
+    let step = fixture.store.erase_contact(&w, &a, ContactHash(1), 0, ErasurePosition::default()).await.unwrap();
+    assert!((1..=32).contains(&step.erased.waiting_events), "{step:?}");
 }

@@ -24,6 +24,8 @@ pub struct Forecast {
     pub catch_up: Option<Duration>,
     /// Whether the endpoint has batches already.
     pub has_batches: bool,
+    /// Whether a limit is dropping the oldest events.
+    pub is_full: bool,
 }
 
 impl Service {
@@ -47,6 +49,7 @@ impl Service {
             delay: rounded(outlook.delay_ms),
             catch_up: outlook.catch_up_ms.map(rounded),
             has_batches: endpoint.config.batch.is_some(),
+            is_full: progress.is_full,
         }))
     }
 }
@@ -59,7 +62,9 @@ impl Forecast {
             None if self.has_batches => "will never be gone; use larger batches or a faster receiver".to_owned(),
             None => "will never be gone; use batches".to_owned(),
         };
-        format!("new events arrive about {} late; at this speed the backlog {end}", Locale::En.duration(self.delay))
+        let full = if self.is_full { "a backlog limit is dropping the oldest events; " } else { "" };
+        let delay = Locale::En.duration(self.delay);
+        format!("{full}new events arrive about {delay} late; at this speed the backlog {end}")
     }
 }
 

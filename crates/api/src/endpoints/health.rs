@@ -5,6 +5,7 @@ use std::time::Duration;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::rfc3339;
 use recadero_core::store::records::{Attempt, Endpoint};
+use recadero_core::store::scans::Discard;
 use recadero_texts::Locale;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -142,6 +143,11 @@ pub struct HealthView {
 }
 
 impl HealthView {
+    pub(super) fn add_discard(&mut self, discard: Discard) {
+        let then = if discard.enables { "is enabled" } else { "stays disabled" };
+        self.detail = Some(format!("the waiting events are being discarded; afterwards the endpoint {then}"));
+    }
+
     pub(super) fn add_forecast(&mut self, forecast: Forecast) {
         let parts: Vec<_> = self.detail.take().into_iter().chain([forecast.detail()]).collect();
         self.detail = Some(parts.join("; "));

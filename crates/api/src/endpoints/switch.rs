@@ -9,9 +9,9 @@ use recadero_core::rate_limiter::Rate;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::hand_over::try_hand_over;
-use recadero_core::store::records::{StatusChange, Switch};
+use recadero_core::store::records::{Endpoint, StatusChange, Switch};
 use recadero_core::store::restore::{Restored, count_restorable, restore};
-use recadero_core::store::scans::Enabling;
+use recadero_core::store::scans::{Discard, Enabling};
 
 use super::Backlog;
 use crate::request::conditional::IfMatch;
@@ -70,6 +70,11 @@ impl Service {
             audit::describe_void();
             return Ok(enabled);
         }
+        if backlog == Backlog::All && self.discard(workspace, &before).await?.is_some() {
+            let detail = "the backlog of this endpoint is being discarded, so nothing can be restored; when that has ended, \
+                          replay the dropped events";
+            return Err(Problem::new(Code::Conflict, detail));
+        }
         if backlog == Backlog::All {
             let Restored { events: count, gone } =
                 restore(&*self.store, workspace, endpoint, self.policy.longest_timeout()).await?;
@@ -90,6 +95,14 @@ impl Service {
         }
         self.report_dropped(workspace, endpoint, DropReason::Discarded, enabled.discarded);
         Ok(enabled)
+    }
+
+    /// Returns the discard of an endpoint's backlog, if one is running.
+    pub async fn discard(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Discard>, Problem> {
+        if endpoint.disabled.is_none() {
+            return Ok(None);
+        }
+        Ok(self.store.discard(workspace, &endpoint.id, endpoint.enable_epoch).await?)
     }
 
     /// Takes a disabled endpoint over from another sender, which has delivered everything up to the waiting event `after`.

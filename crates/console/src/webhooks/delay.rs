@@ -2,6 +2,7 @@
 
 use recadero_api::endpoints::forecast::Forecast;
 use recadero_api::endpoints::health::{Health, HealthState};
+use recadero_core::store::scans::Discard;
 
 use crate::texts::Texts;
 use crate::widgets::timestamp::duration;
@@ -16,7 +17,10 @@ impl Delay {
     /// What the measured speeds say.
     pub fn measured(texts: &Texts, health: &Health, forecast: Forecast) -> Self {
         let texts = &texts.delay;
-        let late = (texts.late)(&duration(forecast.delay));
+        let mut late = (texts.late)(&duration(forecast.delay));
+        if forecast.is_full {
+            late = format!("{} {late}", texts.full);
+        }
         if let Some(time) = forecast.catch_up {
             return Self { text: format!("{late} {}", (texts.catches_up)(&duration(time))), is_warning: false };
         }
@@ -26,6 +30,11 @@ impl Delay {
         }
         sentences.push(if forecast.has_batches { texts.use_larger_batches } else { texts.use_batches });
         Self { text: sentences.join(" "), is_warning: true }
+    }
+
+    pub fn of_discard(texts: &Texts, discard: Discard) -> Self {
+        let text = if discard.enables { texts.enable.still_discarding } else { texts.enable.discarding };
+        Self { text: text.to_owned(), is_warning: false }
     }
 
     /// Returns `None` if nothing but earlier events delays an event, or if the endpoint's state explains the delay.

@@ -22,6 +22,7 @@ use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use tokio::time::{Instant, sleep};
 
 use super::actions::origin;
+use super::delay::Delay;
 use super::figures::{Figures, Undelivered};
 use super::questions::{self, endpoint_path, from_field};
 use crate::access::form::FormData;
@@ -68,6 +69,9 @@ async fn ask(
     if endpoint.disabled.is_none() {
         return Ok(page.context.redirect(&back));
     }
+    if let Some(discard) = service.discard(&at.workspace, &endpoint).await? {
+        return Ok(Flash::warning(Delay::of_discard(page.texts, discard).text).redirect(&page, &back));
+    }
     let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = &page.texts.enable;
     let (waiting, dropped) = (endpoint.backlog_events, endpoint.dropped.events);
@@ -111,7 +115,13 @@ fn choices(service: &Service, texts: &Texts, waiting: u64, restorable: u64) -> V
     if waiting > 0 {
         let retention = duration(service.policy.limits.dropped_retention);
         add("deliver", (texts.deliver)(waiting), without_dropped);
-        add("discard", texts.only_new.to_owned(), (texts.discard_hint)(waiting, &retention));
+        let kept = service.policy.limits.dropped_events;
+        let hint = if waiting > kept {
+            (texts.discard_many_hint)(waiting, kept, &retention)
+        } else {
+            (texts.discard_hint)(waiting, &retention)
+        };
+        add("discard", texts.only_new.to_owned(), hint);
     } else if restorable > 0 {
         add("deliver", texts.only_new.to_owned(), without_dropped);
     }
@@ -131,6 +141,10 @@ async fn enable(
     };
     let before = service.endpoint(&at.workspace, &at.endpoint).await?;
     let back = origin(&at, Some(form.get("from")));
+    if let Some(discard) = service.discard(&at.workspace, &before).await? {
+        audit::describe_void();
+        return Ok(Flash::warning(Delay::of_discard(page.texts, discard).text).redirect(&page, &back));
+    }
     let enabled = match service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await {
         Err(problem) if problem.code() == Code::UnverifiedUrl => {
             audit::describe_void();

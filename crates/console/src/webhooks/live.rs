@@ -110,9 +110,12 @@ impl Live {
         let mut story = Story::tell(service, page, workspace, endpoint, state).await?;
         let undelivered = Undelivered { lost: story.lost_events(), ..Undelivered::of(endpoint, service.now_ms()) };
         let figures = Figures::new(texts, path.clone(), undelivered);
-        let delay = match service.forecast(workspace, endpoint).await? {
-            Some(forecast) => Some(Delay::measured(texts, &health, forecast)),
-            None => Delay::of(texts, &health),
+        let delay = if let Some(discard) = service.discard(workspace, endpoint).await? {
+            Some(Delay::of_discard(texts, discard))
+        } else if let Some(forecast) = service.forecast(workspace, endpoint).await? {
+            Some(Delay::measured(texts, &health, forecast))
+        } else {
+            Delay::of(texts, &health)
         };
         if delay.as_ref().is_some_and(|delay| delay.is_warning) {
             story.tell_behind();

@@ -51,6 +51,8 @@ pub struct Progress {
     pub now: Reading,
     /// The number of events in the longest lane.
     pub longest_lane: u64,
+    /// Whether the endpoint's last drop was caused by a limit, and is later than the earlier reading.
+    pub is_full: bool,
 }
 
 /// What happens if the speeds stay as they are.
@@ -72,7 +74,11 @@ impl Progress {
             return None;
         }
         let time_at = |events_per_period: u64| self.now.waiting.saturating_mul(period_ms).div_ceil(events_per_period);
-        let delay_ms = time_at(left).max(self.longest_lane.saturating_mul(event_us) / 1_000);
+        let mut delay_ms = time_at(left);
+        // A limit takes events out of the longest lane faster than its receiver does.
+        if !self.is_full {
+            delay_ms = delay_ms.max(self.longest_lane.saturating_mul(event_us) / 1_000);
+        }
         let shrunk = self.earlier.waiting.saturating_sub(self.now.waiting);
         let is_shrinking = shrunk > left / STEADY_EVENTS;
         Some(Outlook { delay_ms, catch_up_ms: is_shrinking.then(|| time_at(shrunk).max(delay_ms)) })
@@ -87,7 +93,7 @@ mod tests {
     fn outlook(arrived: u64, left: u64, event_us: u64) -> Option<(u64, Option<u64>)> {
         let earlier = Reading { at_ms: 0, last_seq: 9_000, waiting: 6_000 + left - arrived };
         let now = Reading { at_ms: 10_000, last_seq: 9_000 + arrived, waiting: 6_000 };
-        let outlook = Progress { earlier, now, longest_lane: 6_000 }.outlook(event_us)?;
+        let outlook = Progress { earlier, now, longest_lane: 6_000, is_full: false }.outlook(event_us)?;
         Some((outlook.delay_ms / 1_000, outlook.catch_up_ms.map(|ms| ms / 1_000)))
     }
 

@@ -9,7 +9,7 @@ use super::records::{
     AttemptRow, Config, PutResult, ResendFrom, ResendResult, StatusChange, Switch, Switched, Unblock, Workspace,
 };
 use super::restore::{RestoreRequest, RestoreStep};
-use super::scans::Enabling;
+use super::scans::{Discard, Enabling};
 use super::{Result, StoreError};
 use crate::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 
@@ -83,6 +83,12 @@ pub trait AdminStore: Send + Sync {
     ) -> Result<Option<Enabling>> {
         let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
         Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
+    }
+
+    /// Returns the discard that is running at a disabled endpoint with this enable epoch. The default discards in one step.
+    #[doc(hidden)]
+    async fn discard(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId, _epoch: u64) -> Result<Option<Discard>> {
+        Ok(None)
     }
 
     /// Makes one step of putting dropped events back into the lanes of a disabled endpoint; see [`RestoreRequest`].

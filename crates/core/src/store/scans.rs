@@ -58,6 +58,13 @@ pub struct Matches {
     pub left: u64,
 }
 
+/// A discard that has not ended yet.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Discard {
+    /// Whether the endpoint is enabled afterwards. It is not if it was disabled on request meanwhile.
+    pub enables: bool,
+}
+
 /// The result of enabling an endpoint within a time limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Enabling {

@@ -11,7 +11,7 @@ use recadero_core::store::records::{
     Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreRequest, RestoreStep};
-use recadero_core::store::scans::Enabling;
+use recadero_core::store::scans::{Discard, Enabling};
 use recadero_core::store::{AdminStore, Result};
 
 use super::MemoryStore;
@@ -192,6 +192,10 @@ impl AdminStore for MemoryStore {
     ) -> Result<Option<Enabling>> {
         let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
         Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
+    }
+
+    async fn discard(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId, _epoch: u64) -> Result<Option<Discard>> {
+        Ok(None)
     }
 
     async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {

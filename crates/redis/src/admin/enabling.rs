@@ -12,11 +12,12 @@ use recadero_core::reporting::notice::{DropReason, EnableReason};
 use recadero_core::store::Result;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::records::{StatusChange, Switched};
-use recadero_core::store::scans::Enabling;
+use recadero_core::store::scans::{Discard, Enabling};
 use tokio::time::Instant;
 
 use super::scripts::{Enable, EnableReply};
 use crate::RedisStore;
+use crate::reply::{array_of, number};
 use crate::scans::Scan;
 
 const NEXT_STEP: Enable = Enable { discards: false, limit: 100, unlisted_max: 1_000, continues: true };
@@ -87,6 +88,22 @@ impl RedisStore {
             return Ok(Some(Enabling { switched: Switched { change, discarded }, is_pending: left.is_some() }));
         }
         Ok(None)
+    }
+
+    /// Reads the fields that `lua/include/discarding.lua` describes.
+    pub(super) async fn read_discard(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        epoch: u64,
+    ) -> Result<Option<Discard>> {
+        let mut command = redis::cmd("HMGET");
+        command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}")));
+        command.arg(&["discard_until", "discard_epoch", "discard_enables"]);
+        let [until, began_in, enables] =
+            array_of(self.timed(StoreOperation::Endpoint, self.connections.send(&command)).await?)?;
+        let is_running = number(until)? > 0 && number(began_in)? == epoch;
+        Ok(is_running.then_some(Discard { enables: number(enables)? > 0 }))
     }
 
     /// Continues a discard in the background.

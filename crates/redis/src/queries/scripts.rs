@@ -170,6 +170,7 @@ replies! {
         last_seq: u64,
         waiting: u64,
         longest_lane: u64,
+        is_full: bool,
     }
 
     struct StatsReply {

@@ -42,6 +42,10 @@ texts! {
             en: "The waiting events are being discarded. The webhook is enabled as soon as that is done.",
             es: "Se están descartando los eventos en espera. El webhook se habilitará en cuanto termine el proceso.",
         }
+        discarding {
+            en: "The waiting events are being discarded. You can enable the webhook when that is done.",
+            es: "Se están descartando los eventos en espera. Podrás habilitar el webhook cuando termine el proceso.",
+        }
         only_new { en: "Only new events", es: "Solo los eventos nuevos" }
         /// The number of waiting events, and how long dropped events are kept.
         discard_hint(waiting: u64, retention: &str) {
@@ -50,6 +54,17 @@ texts! {
                 format!("Discards {waiting}. You can recover dropped events within {retention}.")
             },
             es: format!("Descarta {} en espera. Tienes {retention} para recuperar lo descartado.", Es.events(waiting)),
+        }
+        /// The same if the dropped list holds only some of them.
+        discard_many_hint(waiting: u64, kept: u64, retention: &str) {
+            en: {
+                let waiting = count(waiting, "waiting event", "waiting events");
+                format!("Discards {waiting}. Dropped keeps only the newest {kept}, for {retention}.")
+            },
+            es: format!(
+                "Descarta {} en espera. En Descartados solo se conservan los {kept} más recientes, durante {retention}.",
+                Es.events(waiting),
+            ),
         }
         /// Dropped events that enabling cannot restore.
         not_restorable(dropped: u64) {

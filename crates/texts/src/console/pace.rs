@@ -72,6 +72,10 @@ texts! {
             en: format!("At the current speed, the queue will be empty in about {time}."),
             es: format!("A la velocidad actual, la cola se vaciará en aproximadamente {time}."),
         }
+        full {
+            en: "The queue has reached a limit, so its oldest events are being dropped.",
+            es: "La cola ha alcanzado un límite, así que se están descartando sus eventos más antiguos.",
+        }
         stays_behind {
             en: "At the current speed, this webhook will never catch up.",
             es: "A la velocidad actual, este webhook nunca se pondrá al día.",

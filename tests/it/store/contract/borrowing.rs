@@ -15,6 +15,7 @@ promises! {
     only_what_is_needed_and_beyond_the_plain_limits_is_taken_back,
     the_age_limit_stays_and_the_dropped_list_and_restores_have_the_larger_size,
     evicted_events_do_not_count_as_progress,
+    a_forecast_knows_that_a_full_backlog_drops_events,
 }
 
 /// The size of a body whose id has three digits.
@@ -94,4 +95,21 @@ async fn evicted_events_do_not_count_as_progress(open: &Open) {
     fixture.advance(10 * SECOND);
     let progress = progress().await.expect("a new reading");
     assert_eq!((progress.earlier.waiting, progress.outlook(0)), (60, None));
+}
+
+async fn a_forecast_knows_that_a_full_backlog_drops_events(open: &Open) {
+    let fixture = with_events(open, policy(2, 1 << 20), 100..200).await;
+    let progress = async || fixture.store.progress(&ws("w"), &ep("ep_a")).await.expect("progress").expect("a reading");
+    fixture.advance(10 * SECOND);
+    fixture.run_maintenance().await;
+    assert!(!progress().await.is_full);
+
+    fixture.advance(10 * SECOND);
+    for id in 200..250 {
+        fixture.publish(&[&id.to_string()]).await;
+    }
+    // The receiver would take 100 seconds for these events, and the limit replaces them in 20.
+    let progress = progress().await;
+    let outlook = progress.outlook(1_000_000).expect("an outlook");
+    assert_eq!((progress.is_full, outlook.delay_ms, outlook.catch_up_ms), (true, 20_000, None));
 }

@@ -1,8 +1,10 @@
 //! Watches an endpoint's backlog for its owner: warns as it fills, and measures its progress.
 
 use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
+use recadero_core::reporting::notice::DropReason::{BacklogAge, BacklogBytes, BacklogEvents};
 use recadero_core::reporting::notice::{Notice, NoticeKind, WarningReason};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, Progress, Reading, keep_readings};
+use recadero_core::store::history::EventState;
 
 use super::Operation;
 use super::endpoint::EndpointState;
@@ -44,7 +46,11 @@ impl EndpointState {
     pub fn progress(&self, now_ms: u64) -> Option<Progress> {
         let [earlier, _] = self.readings?;
         let lengths = self.lanes.values().map(|lane| lane.queue.len() as u64 + u64::from(lane.current.is_some()));
-        Some(Progress { earlier, now: self.reading(now_ms), longest_lane: lengths.max().unwrap_or(0) })
+        let is_full = self.drops.back().is_some_and(|drop| {
+            let is_by_limit = matches!(drop.state, EventState::Dropped(BacklogEvents | BacklogBytes | BacklogAge));
+            is_by_limit && drop.at_ms > earlier.at_ms
+        });
+        Some(Progress { earlier, now: self.reading(now_ms), longest_lane: lengths.max().unwrap_or(0), is_full })
     }
 
     fn reading(&self, at_ms: u64) -> Reading {
