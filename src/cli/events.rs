@@ -41,7 +41,7 @@ enum Command {
     /// The payload needs the scope payloads:read. With --endpoint, it shows the attempts there, which needs that scope and
     /// no archive.
     Show(Target),
-    /// Send an event again, to all endpoints that got it
+    /// Send an event again, to all endpoints that it was routed to
     ///
     /// With --endpoint, only that one gets it, which needs no archive.
     Resend(Target),
@@ -321,7 +321,7 @@ async fn resend(target: &Target) -> anyhow::Result<()> {
     let client = target.api.client()?;
     let endpoints = target.endpoints(&client, |_| true).await?;
     if endpoints.is_empty() {
-        bail!("no endpoint got this event; `recadero endpoints replay --archive --missed` sends such events");
+        bail!("this event was routed to no endpoint; `recadero endpoints replay --archive --missed` sends such events");
     }
     post_to_each(target, &client, &endpoints, "resend", "resent").await
 }

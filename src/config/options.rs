@@ -233,8 +233,8 @@ pub struct Api {
     #[arg(long, env = "RECADERO_ADMIN_TOKENS", hide_env_values = true, value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::secret)]
     pub admin_tokens: Vec<Sensitive>,
-    /// Keys of at least 32 characters for workspace tokens, comma-separated: the first signs, all verify. Without a key
-    /// there are no workspace tokens
+    /// Keys of at least 32 characters for workspace and staff tokens, comma-separated: the first signs, all verify.
+    /// Without a key there are no such tokens
     #[arg(long, env = "RECADERO_TOKEN_KEYS", hide_env_values = true, value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::secret)]
     pub token_keys: Vec<Sensitive>,
@@ -332,8 +332,8 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_QUOTA_SCOPE", value_name = "SCOPE", default_value = "workspace")]
     #[arg(value_parser = choice(&[("workspace", QuotaScope::Workspace), ("endpoint", QuotaScope::Endpoint)]))]
     pub quota_scope: QuotaScope,
-    /// Waits before an endpoint that the quota has disabled is tried again, such as 5m,15m,60m,6h; the last one repeats
-    /// for 72 hours. Only endpoints with `recover` are tried. Without it, or with off, people enable endpoints
+    /// Waits before an endpoint that was disabled by the quota or by a held event is tried again, such as 5m,15m,60m,6h; the
+    /// last one repeats for 72 hours. Only endpoints with `recover` are tried. Without it, or with off, people enable endpoints
     #[arg(long, env = "RECADERO_RECOVERY", value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = duration_or_off(MS..=3 * DAY))]
     pub recovery: Vec<Option<Duration>>,
@@ -392,7 +392,7 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_ID_CONFLICTS", value_name = "RULE", default_value = "discard")]
     #[arg(value_parser = choice(&[("discard", IdConflicts::Discard), ("reject", IdConflicts::Reject)]))]
     pub id_conflicts: IdConflicts,
-    /// How long an event id is remembered to detect duplicates
+    /// The minimum time for which an event id is remembered to detect duplicates
     #[arg(long, env = "RECADERO_DEDUPE_WINDOW", value_name = "DURATION")]
     #[arg(default_value = "1h", value_parser = duration(MS..=7 * DAY))]
     pub dedupe_window: Duration,
@@ -402,7 +402,7 @@ pub struct Rules {
 #[derive(Args, Clone)]
 pub struct Catalogue {
     /// Other defaults for several options. general: any 2xx delivers, there are no plans, any event type is accepted,
-    /// failed events are held, and endpoints recover by themselves
+    /// failed events are held, endpoints recover by themselves, and backlogs borrow free memory
     #[arg(long, env = "RECADERO_PRESET", value_name = "PRESET", value_parser = [preset::GENERAL])]
     pub preset: Option<String>,
     /// Offer the nine standard event types, unless the file of event types says otherwise
