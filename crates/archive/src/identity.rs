@@ -91,7 +91,9 @@ impl Archive {
     /// The same once a minute. An empty archive is not claimed before there is something to write.
     pub(crate) async fn check_identity_at_times(&self, may_claim: bool) -> Result<()> {
         match self.standing(KEPT_WHILE_IDLE).await? {
-            Standing::Recognised(_) | Standing::Unnamed if may_claim => self.claim().await,
+            // Any process links it, because that records the time in which it was off.
+            Standing::Recognised(_) => self.claim().await,
+            Standing::Unnamed if may_claim => self.claim().await,
             _ => Ok(()),
         }
     }

@@ -53,7 +53,8 @@ impl JournalStore for RedisStore {
 
     async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool> {
         let link = |link: ArchiveLink| Link { state: link.state.as_str().to_owned(), identity: Digits(link.identity) };
-        let is_back = new.state == LinkState::Linked && new.identity == read.identity && since_ms.is_none();
+        // An archive that is taken over gets a new identity, and brings its beginning.
+        let is_back = new.state == LinkState::Linked && (new.identity == read.identity || since_ms.is_some());
         let run = |store: Self| async move {
             let pause = if is_back { store.record_pause().await? } else { None };
             let call = store.call(&LinkArchive {
@@ -61,7 +62,7 @@ impl JournalStore for RedisStore {
                 read: link(read),
                 new: link(new),
                 since_ms: since_ms.or(pause.map(|pause| pause.began_ms)).map(Digits),
-                resumed_ms: pause.map(|pause| Digits(pause.resumed_ms)),
+                resumed_ms: pause.and_then(|pause| pause.resumed_ms).map(Digits),
             });
             store.connections.run(&call).await
         };

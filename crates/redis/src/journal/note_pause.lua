@@ -1,5 +1,8 @@
 -- Records the time in which the archive was off as a gap of some journals.
 --
 --@flags allow-oom
---@include journal_gap
-for _, key in ipairs(args.partitions) do add_gap(key, args.since_ms, args.until_ms, 0, '') end
+--@include time journal_gap
+local until_ms = args.until_ms or now
+-- The clock may have stepped back during the pause.
+local since_ms = math.min(args.since_ms, until_ms)
+for _, key in ipairs(args.partitions) do add_gap(key, since_ms, until_ms, 0, '') end

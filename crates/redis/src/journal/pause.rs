@@ -1,4 +1,4 @@
-//! Turns the time in which the archive was off into a gap, when the same archive is back.
+//! Turns the time in which the archive was off into a gap, when the same archive is back or is taken over.
 //!
 //! Turning any archive on sets `archive_since_ms` to the present, because the store cannot tell yet which one it is. Once the
 //! archive is recognised, it gets its earlier beginning back, and readers find the pause as they find any other gap.
@@ -17,31 +17,33 @@ use crate::scripts::arguments::Key;
 pub(super) struct Pause {
     /// When the archive's history before the pause begins.
     pub began_ms: u64,
-    pub paused_ms: u64,
-    pub resumed_ms: u64,
+    /// When a process turned the archive on again, if one has.
+    pub resumed_ms: Option<u64>,
 }
 
 impl RedisStore {
     /// Records the archive's last pause as a gap of every journal. `None` if there was none, or if all earlier history has expired.
     pub(super) async fn record_pause(&self) -> Result<Option<Pause>> {
         let mut command = redis::cmd("HMGET");
-        command.arg(self.keys.meta()).arg(&["archive_began_ms", "archive_paused_ms", "archive_since_ms"]);
-        let [began, paused, resumed] = array_of(self.connections.send(&command).await?)?;
-        let pause = Pause { began_ms: number(began)?, paused_ms: number(paused)?, resumed_ms: number(resumed)? };
+        command.arg(self.keys.meta());
+        command.arg(&["archive_began_ms", "archive_paused_ms", "archive_since_ms", "archive_known_ms"]);
+        let [began, paused, resumed, known] = array_of(self.connections.send(&command).await?)?;
+        let paused_ms = number(paused)?;
+        let resumed_ms = Some(number(resumed)?).filter(|at_ms| *at_ms > 0);
+        let known_ms = number(known)?;
         let retention_ms = millis(self.policy.archive.unwrap_or_default().retention);
-        if pause.paused_ms == 0 || pause.resumed_ms == 0 || pause.paused_ms + retention_ms < pause.resumed_ms {
+        if paused_ms == 0 || resumed_ms.is_some_and(|at_ms| paused_ms + retention_ms < at_ms) {
             return Ok(None);
         }
         let partitions: Vec<_> = (0..self.partitions).map(Partition).collect();
         for group in self.call_groups(&partitions, |partition| *partition) {
             let call = self.call(&NotePause {
                 partitions: group.iter().map(|partition| Key(self.keys.partition(*partition))).collect(),
-                // The clock may have stepped back during the pause.
-                since_ms: pause.paused_ms.min(pause.resumed_ms),
-                until_ms: pause.resumed_ms,
+                since_ms: paused_ms,
+                until_ms: resumed_ms.map(|at_ms| at_ms.max(known_ms)),
             });
             self.connections.run(&call).await?;
         }
-        Ok(Some(pause))
+        Ok(Some(Pause { began_ms: number(began)?, resumed_ms }))
     }
 }

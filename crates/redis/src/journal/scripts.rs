@@ -17,14 +17,15 @@ declare_scripts! {
         new: Link,
         /// When the archive's history begins, unless that stays.
         since_ms: Option<Digits>,
-        /// The end of the pause that the caller has recorded. Nothing changes if the archive has been off again since.
+        /// The `archive_since_ms` at which the caller has recorded a pause. Nothing changes if the archive has been off again since.
         resumed_ms: Option<Digits>,
     } -> bool;
 
     NotePause = "note_pause" {
         partitions: Vec<Key>,
         since_ms: u64,
-        until_ms: u64,
+        /// `None` for the present.
+        until_ms: Option<u64>,
     } -> ();
 
     ReadStatus = "journal_status" {

@@ -4,6 +4,7 @@
 --@include time
 --@records process
 --@constants PROCESS_PREFIX
+local TIME_TO_NOTICE_MS = 2000
 local meta, timeout_ms = args.meta, args.timeout_ms
 local is_new = redis.call('HSET', meta, args.field, now_text .. ' ' .. args.process) == 1
 local fields, processes = redis.call('HGETALL', meta), {}
@@ -24,7 +25,10 @@ if is_new and args.has_archive ~= (redis.call('HEXISTS', meta, 'archive_since_ms
   if not state or state == 'linked' then redis.call('HSET', meta, 'archive_state', 'off') end
 end
 if args.has_archive then
-  redis.call('HSETNX', meta, 'archive_since_ms', now_text)
+  -- Processes that run already begin to write journals at their next heartbeat.
+  if redis.call('HSETNX', meta, 'archive_since_ms', now_text) == 1 and #processes > 1 then
+    redis.call('HSET', meta, 'archive_known_ms', decimal(now + TIME_TO_NOTICE_MS))
+  end
   redis.call('HSET', meta, 'archive_seen_ms', now_text)
 elseif math.abs(now - (redis.call('HGET', meta, 'archive_seen_ms') or now)) >= timeout_ms then
   -- Until the same archive is back, the first of several pauses counts.
