@@ -83,7 +83,8 @@ local function waiting_from(lane, position, expected)
     if position >= lane.waiting_events then return nil end
     if not elements[index] then
       -- Reading a large body costs more than walking to the next event.
-      local is_large = average_bytes(lane) > seeking.LARGE_BYTES or seeking.bytes >= seeking.BYTES_PER_READ
+      local has_met_large = seeking.bytes >= seeking.BYTES_PER_READ and position < seeking.EVENTS_PER_UNIT
+      local is_large = has_met_large or average_bytes(lane) > seeking.LARGE_BYTES
       elements = is_large and {waiting_metadata(lane, position)} or read_waiting(lane, position, expected)
       index, expected = 1, 2 * expected
     end
