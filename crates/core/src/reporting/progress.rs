@@ -51,7 +51,7 @@ pub struct Progress {
     pub now: Reading,
     /// The number of events in the longest lane.
     pub longest_lane: u64,
-    /// Whether the endpoint's last drop was caused by a limit, and is later than the earlier reading.
+    /// Whether the endpoint's last drop was caused by a limit, after the earlier reading and within [`PROGRESS_AFTER_MS`].
     pub is_full: bool,
 }
 

@@ -109,7 +109,9 @@ async fn a_forecast_knows_that_a_full_backlog_drops_events(open: &Open) {
         fixture.publish(&[&id.to_string()]).await;
     }
     // The receiver would take 100 seconds for these events, and the limit replaces them in 20.
-    let progress = progress().await;
-    let outlook = progress.outlook(1_000_000).expect("an outlook");
-    assert_eq!((progress.is_full, outlook.delay_ms, outlook.catch_up_ms), (true, 20_000, None));
+    let full = progress().await;
+    let outlook = full.outlook(1_000_000).expect("an outlook");
+    assert_eq!((full.is_full, outlook.delay_ms, outlook.catch_up_ms), (true, 20_000, None));
+    fixture.advance(10 * SECOND);
+    assert!(!progress().await.is_full);
 }

@@ -48,7 +48,7 @@ impl EndpointState {
         let lengths = self.lanes.values().map(|lane| lane.queue.len() as u64 + u64::from(lane.current.is_some()));
         let is_full = self.drops.back().is_some_and(|drop| {
             let is_by_limit = matches!(drop.state, EventState::Dropped(BacklogEvents | BacklogBytes | BacklogAge));
-            is_by_limit && drop.at_ms > earlier.at_ms
+            is_by_limit && drop.at_ms > earlier.at_ms.max(now_ms.saturating_sub(PROGRESS_AFTER_MS))
         });
         Some(Progress { earlier, now: self.reading(now_ms), longest_lane: lengths.max().unwrap_or(0), is_full })
     }
