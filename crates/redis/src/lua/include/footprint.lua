@@ -23,15 +23,14 @@ local function average_shared_bytes(endpoint, events, samples_max, metadata_at)
   return sum / samples
 end
 
-local function near_end(index, events)
-  return index < events / 2 and math.min(index, SAMPLE_DEPTH_MAX) or math.max(index, events - SAMPLE_DEPTH_MAX)
-end
-
--- Returns the average bytes of the events in a list. Redis extrapolates them from the first ones.
-local function bytes_per_event(endpoint, list, events, samples_max)
+-- Returns the average bytes of the events in a list. Redis extrapolates them from the list's first `nodes`.
+local function bytes_per_event(endpoint, list, events, samples_max, nodes)
   if events == 0 then return 0 end
-  local function metadata_at(index) return call('LINDEX', list, 2 * near_end(index, events)) end
-  return memory_of(list, events, EVENT_BYTES) / events + average_shared_bytes(endpoint, events, samples_max, metadata_at)
+  local function metadata_at(index)
+    local near_end = index < events / 2 and math.min(index, SAMPLE_DEPTH_MAX) or math.max(index, events - SAMPLE_DEPTH_MAX)
+    return call('LINDEX', list, 2 * near_end)
+  end
+  return memory_of(list, events, EVENT_BYTES, nodes) / events + average_shared_bytes(endpoint, events, samples_max, metadata_at)
 end
 
 local function dropped_bytes(endpoint, samples_max)
