@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use rand::RngExt as _;
 use recadero::store::append::Append;
 use recadero::store::redis::RedisStore;
@@ -248,11 +249,11 @@ async fn large_events_in_front(mut policy: Policy, large: usize) -> StoreFixture
     let fixture = StoreFixture::open_with(&open_redis, policy).await;
     fixture.create_endpoint("ep_a", 1).await;
     fixture.disable("ep_a").await;
+    let text: Bytes = rand::rng().sample_iter(rand::distr::Alphanumeric).take(200_000).collect();
     let mut events = Vec::new();
     for number in 0..large + 2_000 {
-        let size = if number < large { 200_000 } else { 1_000 };
-        let body: Vec<u8> = rand::rng().sample_iter(rand::distr::Alphanumeric).take(size).collect();
-        events.push(Append { body: body.into(), ..fixture.event("w", &format!("e{number}"), contact(1)).await });
+        let body = if number < large { text.clone() } else { text.slice(..1_000) };
+        events.push(Append { body, ..fixture.event("w", &format!("e{number}"), contact(1)).await });
     }
     for some in events.chunks(20) {
         fixture.append(some).await;

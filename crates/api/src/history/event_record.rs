@@ -172,7 +172,8 @@ impl Service {
                 Err(error) => return Err(error.into()),
             },
         };
-        let log = if self.has_all_attempts(workspace, &archived).await? {
+        let has_all_attempts = self.has_all_attempts(workspace, &archived).await?;
+        let log = if has_all_attempts {
             StoredRows::default()
         } else {
             self.stored_rows(workspace, endpoint, |attempt| attempt.row.event_id == *id).await?
@@ -202,9 +203,13 @@ impl Service {
         let located =
             stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));
         is_incomplete |= archived.is_incomplete;
+        // A log that has expired as a whole shows no missing rows.
+        let may_have_expired = stored_rows == 0 && state != Some(EventState::Waiting);
+        let missing_until_ms = if may_have_expired { Some(u64::MAX) } else { log.missing_until_ms };
         let mut gaps = Vec::new();
         if let Some(archive) = self.archive()
-            && let Some(until_ms) = log.missing_until_ms.filter(|until_ms| *until_ms >= received_ms)
+            && !has_all_attempts
+            && let Some(until_ms) = missing_until_ms.filter(|until_ms| *until_ms >= received_ms)
         {
             match archive.gaps(workspace, received_ms..until_ms.saturating_add(1)).await {
                 Ok(found) => gaps = found,
