@@ -33,6 +33,11 @@ local function bytes_per_event(endpoint, list, events, samples_max, nodes)
   return memory_of(list, events, EVENT_BYTES, nodes) / events + average_shared_bytes(endpoint, events, samples_max, metadata_at)
 end
 
+-- Limits that average for waiting events, whose published size is exact. One large sample must not count for all of them.
+local function bounded_by_size(lane, bytes)
+  return math.min(bytes, EVENT_BYTES + 1.25 * lane.waiting_bytes / math.max(1, lane.waiting_events))
+end
+
 local function dropped_bytes(endpoint, samples_max)
   local events, bytes = dropped_list(endpoint).events, 0
   if events == 0 then return 0 end
@@ -64,8 +69,7 @@ local function footprint_of(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     local each = bytes_per_event(endpoint, lane.queue, lane.kept_events + lane.waiting_events, samples_max)
     local leased, aside = lane.attempt == NO_ATTEMPT and 0 or 1 + lane.followers, call('LLEN', lane.kept) / 2
-    -- A large head must not count for all events behind it.
-    local each_waiting = math.min(each, EVENT_BYTES + 1.25 * lane.waiting_bytes / math.max(1, lane.waiting_events))
+    local each_waiting = bounded_by_size(lane, each)
     waiting = waiting + each_waiting * lane.waiting_events
     unleased = unleased + each_waiting * math.max(0, lane.waiting_events - leased)
     if lane.kept_events > 0 and is_complete(lane) then payloads = payloads + each * lane.kept_events end
