@@ -204,8 +204,7 @@ impl Service {
             stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));
         is_incomplete |= archived.is_incomplete;
         // A log that has expired as a whole shows no missing rows.
-        let may_have_expired = stored_rows == 0 && state != Some(EventState::Waiting);
-        let missing_until_ms = if may_have_expired { Some(u64::MAX) } else { log.missing_until_ms };
+        let missing_until_ms = if stored_rows == 0 { Some(u64::MAX) } else { log.missing_until_ms };
         let mut gaps = Vec::new();
         if let Some(archive) = self.archive()
             && !has_all_attempts
