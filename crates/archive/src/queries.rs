@@ -164,14 +164,13 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     let mut entries = view.scan_for(&keys).await?;
     let mut found =
         ArchivedEvent { erased_ms: view.erased_ms, kept_since_ms: view.kept_since_ms(), ..ArchivedEvent::default() };
-    let mut received_ms = 0;
     for key in &keys {
         let Some(entry) = entries.get(key).await? else { continue };
         let Some(entry) = view.privacy.apply(entry)? else { continue };
         if Kind::of(key) == Kind::Attempt {
             found.attempts.push(entry.attempt()?);
         } else {
-            received_ms = entry.received_ms()?.unwrap_or(entry.at_ms);
+            found.received_ms = entry.received_ms()?.unwrap_or(entry.at_ms);
             let delivery = states(&view, &[Queued::of(&entry, id.clone())]).await?.pop();
             found.state = delivery.and_then(|delivery| delivery.state).map(|(state, _)| state);
             found.seq = Some(entry.number());
@@ -180,10 +179,10 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
             found.event = view.payload(&entry, &mut payloads).await?;
         }
     }
-    if found.event.is_none() && view.awaits_records_since(received_ms) {
+    if found.event.is_none() && view.awaits_records_since(found.received_ms) {
         return Err(view.may_have_event());
     }
-    found.is_incomplete = view.passed_over.has_any_since(received_ms);
+    found.is_incomplete = view.passed_over.has_any_since(found.received_ms);
     Ok(found)
 }
 

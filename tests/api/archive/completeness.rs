@@ -253,8 +253,8 @@ async fn an_event_is_incomplete_if_a_gap_may_have_had_its_attempts(kind: StoreKi
     it.after(8 * DAY).await;
     assert_eq!(event("h3-0").await["incomplete"], true);
     assert_eq!(event("later-0").await["incomplete"], Value::Null);
-    let lost = event("lost-0").await;
-    assert!(lost["detail"].as_str().unwrap().contains("gaps between 2026-01-01T04:00"), "{lost}");
+    let unknown = event("unknown").await;
+    assert!(unknown["detail"].as_str().unwrap().contains("gaps between 2026-01-01T04:00"), "{unknown}");
 }
 
 async fn attempts_are_incomplete_where_a_gap_may_have_had_some(kind: StoreKind) {

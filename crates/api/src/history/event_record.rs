@@ -208,9 +208,9 @@ impl Service {
         let mut gaps = Vec::new();
         if let Some(archive) = self.archive()
             && !has_all_attempts
-            && let Some(until_ms) = missing_until_ms.filter(|until_ms| *until_ms >= received_ms)
+            && let Some(until_ms) = missing_until_ms.filter(|until_ms| *until_ms >= archived.received_ms)
         {
-            match archive.gaps(workspace, received_ms..until_ms.saturating_add(1)).await {
+            match archive.gaps(workspace, archived.received_ms..until_ms.saturating_add(1)).await {
                 Ok(found) => gaps = found,
                 Err(_) => is_incomplete = true,
             }

@@ -99,6 +99,8 @@ pub struct ArchivedEvent {
     pub attempts: Vec<Attempt>,
     /// For [`ArchivedResend::erased_ms`](super::journal::ArchivedResend::erased_ms).
     pub erased_ms: u64,
+    /// When it was received, in Unix milliseconds, or 0 if that is unknown.
+    pub received_ms: u64,
     /// Earlier records have expired or were erased. In Unix milliseconds.
     pub kept_since_ms: u64,
     /// Whether a part of the archive that cannot be read may have more.
