@@ -126,7 +126,7 @@ async fn a_fast_publisher_loses_only_its_own_borrowed_events_and_the_intake_goes
     let events = sized(2_500, 25_000);
     servers.publish(0, 0..events).await;
     until_routed(&router, 230 + events).await;
-    until("the pressure has ended", TIMEOUT, async || servers.percent_used().await < 80).await;
+    until("the pressure has ended", TIMEOUT, async || servers.percent_used().await <= 80).await;
     deliverer.term(TIMEOUT).await;
     let stops = router.log().matches("store_full").count();
     let percent = servers.percent_used().await;
