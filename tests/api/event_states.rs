@@ -18,6 +18,7 @@ promises! {
     a_delivered_event_stays_delivered_while_its_copy_waits,
     a_dropped_copy_does_not_make_a_delivered_event_a_dropped_one,
     an_event_whose_delivery_has_left_the_log_is_not_called_dropped,
+    an_event_of_which_only_the_drop_of_a_copy_is_left_is_not_called_dropped,
     an_event_that_was_lost_to_the_byte_limit_is_found_as_dropped,
     an_old_request_is_not_shown_with_new_settings,
     a_dropped_event_is_not_mistaken_for_a_delivered_one_with_its_id,
@@ -123,6 +124,25 @@ async fn an_event_whose_delivery_has_left_the_log_is_not_called_dropped(kind: St
             assert_shows(&page, &["Result not known"]);
         }
     }
+}
+
+async fn an_event_of_which_only_the_drop_of_a_copy_is_left_is_not_called_dropped(kind: StoreKind) {
+    let limits = Limits { log_attempts: 3, log_events: 2, log_payloads: 1, dropped_events: 1, ..Limits::default() };
+    let service = Service::with_limits(kind, limits).await;
+    let endpoint = service.endpoint().await;
+    service.append(&endpoint, "delivered").await;
+    service.attempt_for(&endpoint, 1).await;
+    assert_eq!(service.post(&format!("{endpoint}/events/delivered/resend"), "").await.status, 202);
+    service.append(&endpoint, "discarded").await;
+    service.post(&format!("{endpoint}/disable"), "").await;
+    assert_eq!(service.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await.status, 200);
+    for number in 0..40 {
+        service.append(&endpoint, &format!("later-{number}")).await;
+        service.pass(MINUTE);
+        service.attempt_for(&endpoint, 1).await;
+    }
+    assert_eq!(state(&service, &endpoint, "delivered").await, json!([null, null]));
+    assert_eq!(state(&service, &endpoint, "discarded").await, json!(["dropped", "discarded"]));
 }
 
 async fn an_event_that_was_lost_to_the_byte_limit_is_found_as_dropped(kind: StoreKind) {

@@ -17,7 +17,7 @@ use recadero::store::damage::Readable;
 use recadero::store::ephemeral::EphemeralKey;
 use recadero::store::erasure::{ErasurePosition, ErasureStep};
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
-use recadero::store::history::{EventState, History, LogReach, PastEvent};
+use recadero::store::history::{EventState, History, LogReach};
 use recadero::store::journal::{Erased, JournalStore, Marked};
 use recadero::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Postponement, Token,
@@ -55,6 +55,7 @@ use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
+use recadero_core::store::history::PastDrop;
 use recadero_core::store::records::Consequence;
 use recadero_core::store::scans::{Discard, Enabling, Lookup, Matches, Scope};
 use tokio::sync::mpsc;
@@ -887,12 +888,7 @@ impl QueryStore for Connection {
     ) -> Result<Option<DroppedEvent>> {
         self.memory().dropped_event(workspace, endpoint, event).await
     }
-    async fn drops_of(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Vec<PastEvent>> {
+    async fn drops_of(&self, workspace: &WorkspaceId, endpoint: &EndpointId, event: &EventId) -> Result<Vec<PastDrop>> {
         self.memory().drops_of(workspace, endpoint, event).await
     }
     async fn retrying(&self, workspace: &WorkspaceId, endpoint: &EndpointId, n: usize) -> Result<Vec<RetryingLane>> {

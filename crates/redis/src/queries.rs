@@ -19,7 +19,7 @@ use recadero_core::reporting::progress::{Progress, Reading};
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
-use recadero_core::store::history::{History, LogReach, PastEvent, first_seq};
+use recadero_core::store::history::{History, LogReach, PastDrop, first_seq};
 use recadero_core::store::overview::Overview;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
@@ -242,19 +242,15 @@ impl QueryStore for RedisStore {
         self.find_numbers(workspace, endpoint, numbers).await
     }
 
-    async fn drops_of(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Vec<PastEvent>> {
+    async fn drops_of(&self, workspace: &WorkspaceId, endpoint: &EndpointId, event: &EventId) -> Result<Vec<PastDrop>> {
         let call = self.endpoint_call(workspace, endpoint, &ReadDropsOf { event: event.to_string() });
         let step =
             |store: Self| async move { store.timed(StoreOperation::History, store.connections.run(&call)).await };
         let reply = self.scan_step(workspace, Scan::List, step).await?;
         let mut drops = self.known_rows("events", read_drops(&reply)?.into_iter());
-        drops.sort_by_key(|drop| drop.seq);
-        drops.dedup();
+        // The dropped list knows a copy even if the other record of its drop does not.
+        drops.sort_by_key(|drop| (drop.event.seq, !drop.is_copy));
+        drops.dedup_by(|later, earlier| later.event == earlier.event);
         Ok(drops)
     }
 

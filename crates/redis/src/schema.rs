@@ -169,6 +169,8 @@ record! {
         archives: u8,
         /// 1 if journals are written, and the format of the store allows them to record resent and restored events.
         records_copies: u8,
+        /// 1 if the format of the store allows the list `drops` to mark resent copies.
+        marks_resent_drops: u8,
         /// 1 if endpoints that are behind can lose events to memory pressure.
         evict_behind: u8,
         /// How long after a drop the owner is warned that the event expires.
@@ -523,6 +525,7 @@ pub(super) fn policy_argument(policy: &Policy, format: u64, archives: bool) -> B
         keeps_original_seq: (format >= FORMAT_ORIGINAL_SEQUENCES).into(),
         archives: archives.into(),
         records_copies: (archives && format >= FORMAT_REQUEUED).into(),
+        marks_resent_drops: (format >= FORMAT_REQUEUED).into(),
         evict_behind: policy.evict_behind.into(),
         expiry_warning_after_ms: expiry_warning_after_ms(limits.dropped_retention),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),

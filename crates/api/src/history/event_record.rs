@@ -6,7 +6,7 @@ use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::archive::ArchivedEvent;
 use recadero_core::store::event_state::{Fact, FactsOfId, Origin};
-use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::journal::{Gap, as_resent};
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
@@ -48,8 +48,8 @@ pub struct StoredRecords {
     /// The time up to which the log lacks rows, if it lacks any.
     pub missing_until_ms: Option<u64>,
     pub located: Option<LocatedEvent>,
-    /// Drops, and after them events that wait.
-    pub(crate) others: Vec<PastEvent>,
+    drops: Vec<PastDrop>,
+    pub(crate) waiting: Vec<PastEvent>,
     /// The one in the dropped list.
     pub(crate) listed: Option<StoredCopy>,
     listed_payload: Option<QueuedEvent>,
@@ -69,8 +69,11 @@ impl StoredRecords {
         if let Some(listed) = &self.listed {
             facts.add(listed.fact(), listed.origin);
         }
-        for other in &self.others {
-            facts.add(other.into(), Origin::Unknown);
+        for PastDrop { event, is_copy } in &self.drops {
+            facts.add(event.into(), if *is_copy { Origin::Copy } else { Origin::Unknown });
+        }
+        for event in &self.waiting {
+            facts.add(event.into(), Origin::Unknown);
         }
         if let Some((fact, origin)) = self.located_fact() {
             facts.add(fact, origin);
@@ -120,10 +123,8 @@ impl StoredRecords {
         let located = self.located.iter().map(|located| (&located.event.event_type, located.event.at_ms));
         let attempts = self.attempts.iter().map(|attempt| (&attempt.row.event_type, attempt.at_ms));
         let listed = self.listed.iter().map(|listed| (&listed.event.event_type, listed.event.received_ms));
-        let all = located
-            .chain(attempts)
-            .chain(listed)
-            .chain(self.others.iter().map(|other| (&other.event_type, other.at_ms)));
+        let others = self.drops.iter().map(|drop| &drop.event).chain(&self.waiting);
+        let all = located.chain(attempts).chain(listed).chain(others.map(|other| (&other.event_type, other.at_ms)));
         Some((all.clone().next()?.0.clone(), all.map(|(_, at_ms)| at_ms).min()?))
     }
 
@@ -132,7 +133,7 @@ impl StoredRecords {
         if let Some(Attempt { seq, at_ms, row, .. }) = self.attempts.first().filter(|last| waiting.contains(&last.seq))
         {
             let (id, event_type) = (row.event_id.clone(), row.event_type.clone());
-            self.others.push(PastEvent { seq: *seq, id, event_type, state: EventState::Waiting, at_ms: *at_ms });
+            self.waiting.push(PastEvent { seq: *seq, id, event_type, state: EventState::Waiting, at_ms: *at_ms });
         }
     }
 }
@@ -259,7 +260,7 @@ impl Service {
             records.listed_payload = Some(event);
         }
         if records.state().is_none() {
-            records.others.extend(self.store.drops_of(workspace, endpoint, id).await?);
+            records.drops = self.store.drops_of(workspace, endpoint, id).await?;
             if let Some(seq) = records.attempts.first().map(|last| last.seq) {
                 records.add_waiting(&self.store.waiting_among(workspace, endpoint, &[seq]).await?);
             }

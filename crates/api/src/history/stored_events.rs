@@ -173,7 +173,7 @@ impl Service {
             }
         }
         for event in waiting {
-            events.entry(event.id.clone()).or_default().others.push(event);
+            events.entry(event.id.clone()).or_default().waiting.push(event);
         }
 
         let contact = wanted.contact.map(|contact| contact.keyed(endpoint.config.contact_key));

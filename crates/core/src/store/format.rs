@@ -64,8 +64,8 @@ pub const FORMAT_EVENT_LOG: u64 = 6;
 #[doc(hidden)]
 pub const FORMAT_BORROWING: u64 = 7;
 
-/// The first format whose journals record that an event was resent or restored. A release of format 6 would take such a
-/// record for damage.
+/// The first format whose journals record that an event was resent or restored, and in which the drop of a resent copy is
+/// marked. A release of format 6 would take such a record for damage, and keep a marked drop when it restores the event.
 #[doc(hidden)]
 pub const FORMAT_REQUEUED: u64 = 7;
 

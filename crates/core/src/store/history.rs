@@ -34,6 +34,15 @@ impl PastEvent {
     }
 }
 
+/// The record of a drop.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PastDrop {
+    pub event: PastEvent,
+    /// Whether it is known to be a resent copy. Records of formats before 7 do not say.
+    pub is_copy: bool,
+}
+
 /// What became of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the names say it")]

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 
 use super::condition_counts::ConditionHour;
 use super::damage::Readable;
-use super::history::{EventState, History, LogReach, PastEvent};
+use super::history::{EventState, History, LogReach, PastDrop};
 use super::overview::Overview;
 use super::queue_place::LocatedEvent;
 use super::queued_event::QueuedEvent;
@@ -174,7 +174,7 @@ pub trait QueryStore: Send + Sync {
         _workspace: &WorkspaceId,
         _endpoint: &EndpointId,
         _event: &EventId,
-    ) -> Result<Vec<PastEvent>> {
+    ) -> Result<Vec<PastDrop>> {
         Ok(Vec::new())
     }
 

@@ -12,7 +12,7 @@ use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
-use recadero_core::store::history::{EventState, History, LogReach, PastEvent, first_seq};
+use recadero_core::store::history::{EventState, History, LogReach, PastDrop, PastEvent, first_seq};
 use recadero_core::store::lease::Pool;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
 use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
@@ -193,7 +193,7 @@ impl QueryStore for MemoryStore {
         let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(History::default()) };
         let waiting = endpoint.lanes.values().flat_map(Lane::events).map(|(seq, event)| waiting_event(seq, event));
         let finished = endpoint.attempts_log.rows().into_iter().filter_map(PastEvent::of_attempt);
-        let events = waiting.chain(finished).chain(endpoint.drops.iter().cloned()).collect();
+        let events = waiting.chain(finished).chain(endpoint.drops.iter().map(|drop| drop.event.clone())).collect();
         Ok(History::part(events, after, limit.min(PAGE_ROWS_MAX), endpoint.last_seq))
     }
 
@@ -206,17 +206,12 @@ impl QueryStore for MemoryStore {
         Ok(numbers.iter().copied().filter(|seq| endpoint.lanes.values().any(|lane| has(lane, seq))).collect())
     }
 
-    async fn drops_of(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Vec<PastEvent>> {
+    async fn drops_of(&self, workspace: &WorkspaceId, endpoint: &EndpointId, event: &EventId) -> Result<Vec<PastDrop>> {
         let state = self.lock();
         let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(Vec::new()) };
-        let mut drops: Vec<_> = endpoint.drops.iter().filter(|drop| drop.id == *event).cloned().collect();
+        let mut drops: Vec<_> = endpoint.drops.iter().filter(|drop| drop.event.id == *event).cloned().collect();
         drops.extend(endpoint.dropped_list.drop_of(event));
-        drops.sort_by_key(|drop| drop.seq);
+        drops.sort_by_key(|drop| drop.event.seq);
         drops.dedup();
         Ok(drops)
     }
@@ -337,7 +332,7 @@ impl QueryStore for MemoryStore {
         let state = self.lock();
         let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(None) };
         let list = &endpoint.dropped_list;
-        Ok(list.drop_of(event).and_then(|drop| list.page(Seek::Before(drop.seq + 1), 1).pop()))
+        Ok(list.drop_of(event).and_then(|drop| list.page(Seek::Before(drop.event.seq + 1), 1).pop()))
     }
 
     async fn waiting_seq(

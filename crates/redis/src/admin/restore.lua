@@ -7,7 +7,7 @@
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
 --@include dropped borrowing delivered release waiting lane_choice discarding all_lanes
---@constants RESTORE_STEP_BYTES
+--@constants RESENT_DROP_SUFFIX RESTORE_STEP_BYTES
 local endpoint, limit, only_counts = endpoints[1], args.limit, args.only_counts
 if endpoint.is_enabled == 1 then return restore_reply{} end
 if discard_of(endpoint) then return restore_reply{} end
@@ -84,7 +84,9 @@ local restored, restored_bytes, by_lane = 0, 0, {}
 
 local function take(entry, event)
   event.metadata, event.body = remove_from_dropped(endpoint, event.id)
-  call('LREM', endpoint.drops, -1, make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id))
+  local drop = make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id)
+  call('LREM', endpoint.drops, -1, drop)
+  if event.resent == 1 then call('LREM', endpoint.drops, -1, drop .. RESENT_DROP_SUFFIX) end
   record_requeued(endpoint, event.seq, event.seq, event)
   local lane = target_of(event)
   by_lane[lane] = by_lane[lane] or {}

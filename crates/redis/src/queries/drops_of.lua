@@ -6,6 +6,7 @@
 --@keys endpoint key dropped drops
 --@include frame
 --@records drop dropped_event metadata
+--@constants RESENT_DROP_SUFFIX
 local endpoint, id, found = endpoints[1], args.event, {}
 if not exists(endpoint) then return found end
 for _, drop in ipairs(call('LRANGE', endpoint.drops, 0, -1)) do
@@ -15,6 +16,7 @@ local listed = call('HGET', endpoint.dropped, id)
 if listed then
   local entry = read_dropped_event(listed)
   local event = read_metadata(entry.metadata)
-  found[#found + 1] = make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, id)
+  local suffix = event.resent == 1 and RESENT_DROP_SUFFIX or ''
+  found[#found + 1] = make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, id) .. suffix
 end
 return found

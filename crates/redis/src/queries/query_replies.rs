@@ -12,7 +12,7 @@ use recadero_core::settings::pace::{GentleStart, Pace};
 use recadero_core::settings::policy::{OnExhausted, Policy};
 use recadero_core::store::Result;
 use recadero_core::store::format::FORMAT_HOLDING;
-use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::queue_place::QueuePlace;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{
@@ -26,6 +26,7 @@ use crate::log_row::LogRows;
 use crate::queries::unknown_rows::Row;
 use crate::record::Record;
 use crate::reply::corrupt;
+use crate::schema::constants::RESENT_DROP_SUFFIX;
 use crate::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
 use crate::schema::texts::{DropText, DroppedEventText};
 use crate::schema::{EndpointRecord, HealthRecord, HourRecord};
@@ -158,7 +159,7 @@ pub(crate) fn read_past_events(rows: &LogRows<'_>, reply: &HistoryReply) -> Resu
             None => events.push(None),
         }
     }
-    events.extend(read_drops(drops)?);
+    events.extend(read_drops(drops)?.into_iter().map(|drop| Some(drop?.event)));
     Ok(events)
 }
 
@@ -170,8 +171,14 @@ pub(crate) fn read_waiting(metadata: &[u8]) -> Result<PastEvent> {
 }
 
 /// Reads records `drop`. Those with an unknown reason are `None`.
-pub(crate) fn read_drops(drops: &[String]) -> Result<Vec<Option<PastEvent>>> {
-    drops.iter().map(|drop| DropText::parse(drop).map(read_drop).ok_or_else(|| corrupt("a dropped event"))).collect()
+pub(crate) fn read_drops(drops: &[String]) -> Result<Vec<Option<PastDrop>>> {
+    let read = |text: &String| {
+        let drop = DropText::parse(text).ok_or_else(|| corrupt("a dropped event"))?;
+        let mut further_words = text.split(' ').skip(DropText::FORMAT.fields.len());
+        let is_copy = further_words.any(|word| word == RESENT_DROP_SUFFIX.trim_start());
+        Ok(read_drop(drop).map(|event| PastDrop { event, is_copy }))
+    };
+    drops.iter().map(read).collect()
 }
 
 fn read_drop(DropText { seq, dropped_ms, reason, event_type, id }: DropText<'_>) -> Option<PastEvent> {

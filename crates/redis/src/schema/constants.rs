@@ -66,6 +66,8 @@ pub const ORIGINAL_SEQ_PREFIX: &str = "o";
 pub const RECEIVED_PREFIX: &str = "r";
 /// In a journal, this word follows a drop if later copies of the event are recorded.
 pub const RECORDS_COPIES_MARK: &str = "copies";
+/// In the list `drops`, this follows the record of a resent copy.
+pub const RESENT_DROP_SUFFIX: &str = " resent";
 /// The word of a row that has the consequence of its attempt begins with this.
 pub const CONSEQUENCE_PREFIX: &str = "then=";
 
@@ -260,6 +262,7 @@ fn names() -> Vec<(&'static str, String)> {
         ("EXTERNAL_ID_PREFIX", lua_string(EXTERNAL_ID_PREFIX)),
         ("ORIGINAL_SEQ_PREFIX", lua_string(ORIGINAL_SEQ_PREFIX)),
         ("RECEIVED_PREFIX", lua_string(RECEIVED_PREFIX)),
+        ("RESENT_DROP_SUFFIX", lua_string(RESENT_DROP_SUFFIX)),
         ("RECORDS_COPIES_MARK", lua_string(RECORDS_COPIES_MARK)),
         ("CONSEQUENCE_PREFIX", lua_string(CONSEQUENCE_PREFIX)),
         ("ERASED_WORKSPACE", lua_string(&serde_json::json!(Erased::Workspace).to_string())),

@@ -46,7 +46,7 @@ impl EndpointState {
     pub fn progress(&self, now_ms: u64) -> Option<Progress> {
         let [earlier, _] = self.readings?;
         let lengths = self.lanes.values().map(|lane| lane.queue.len() as u64 + u64::from(lane.current.is_some()));
-        let is_full = self.drops.back().is_some_and(|drop| {
+        let is_full = self.drops.back().map(|drop| &drop.event).is_some_and(|drop| {
             let is_by_limit = matches!(drop.state, EventState::Dropped(BacklogEvents | BacklogBytes | BacklogAge));
             is_by_limit && drop.at_ms > earlier.at_ms.max(now_ms.saturating_sub(PROGRESS_AFTER_MS))
         });

@@ -7,7 +7,7 @@ use std::time::Duration;
 use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::reporting::drop_warnings::DropWarnings;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{self, DroppedSummary};
 use recadero_core::store::seek::Seek;
@@ -89,11 +89,12 @@ impl DroppedList {
     }
 
     /// When and why the event with this id was dropped.
-    pub fn drop_of(&self, id: &EventId) -> Option<PastEvent> {
+    pub fn drop_of(&self, id: &EventId) -> Option<PastDrop> {
         let seq = *self.seqs.get(id)?;
         let DroppedEvent { dropped_ms, reason, event } = self.by_seq.get(&seq)?;
         let state = EventState::Dropped(*reason);
-        Some(PastEvent { seq, id: id.clone(), event_type: event.event_type.clone(), state, at_ms: *dropped_ms })
+        let past = PastEvent { seq, id: id.clone(), event_type: event.event_type.clone(), state, at_ms: *dropped_ms };
+        Some(PastDrop { event: past, is_copy: event.resend })
     }
 
     /// Removes an event from the list, and returns it with its number.

@@ -12,7 +12,7 @@ use recadero_core::reporting::notice::{DropReason, Notice, NoticeKind, WarningRe
 use recadero_core::reporting::progress::Reading;
 use recadero_core::routing::route::Route;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::journal::Record;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Disabled, DroppedSummary, Endpoint};
@@ -63,7 +63,7 @@ pub struct EndpointState {
     pub readings: Option<[Reading; 2]>,
     pub attempts_log: AttemptsLog,
     /// The last events that were dropped, oldest first.
-    pub drops: VecDeque<PastEvent>,
+    pub drops: VecDeque<PastDrop>,
     pub replay: Option<Replay>,
     pub statistics: Statistics,
     /// The quota of this endpoint, if that is its scope.
@@ -260,7 +260,8 @@ impl EndpointState {
             event: past.clone(),
             records_copies: true,
         });
-        push_bounded(&mut self.drops, past, operation.policy.limits.log_events);
+        let drop = PastDrop { event: past, is_copy: event.resend };
+        push_bounded(&mut self.drops, drop, operation.policy.limits.log_events);
         let is_kept = reason != DropReason::BacklogBytes && !event.is_erased();
         if is_kept {
             self.lose_displaced(seq, &event, operation);

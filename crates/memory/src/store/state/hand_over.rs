@@ -34,7 +34,7 @@ impl EndpointState {
         if is_unfinished {
             return HandoverStep::More(removed as u64);
         }
-        self.drops.retain(|dropped| dropped.seq > last_seq);
+        self.drops.retain(|dropped| dropped.event.seq > last_seq);
         self.enable(EnableReason::Manual, operation);
         HandoverStep::Done(removed as u64)
     }

@@ -21,7 +21,7 @@ impl EndpointState {
         if let Some(listed) = self.dropped_list.drop_of(&event.id)
             && self.dropped_list.original_seq(&event.id) != event.original_seq.or(Some(seq))
         {
-            self.lose_dropped(listed.seq, operation);
+            self.lose_dropped(listed.event.seq, operation);
         }
     }
 

@@ -73,7 +73,7 @@ impl EndpointState {
     fn restore_event(&mut self, seq: u64, event: Arc<QueuedEvent>, now_ms: u64) {
         self.dropped_list.take(&event.id);
         self.dropped_list.restored_ms = now_ms;
-        if let Some(position) = self.drops.iter().rposition(|drop| drop.seq == seq) {
+        if let Some(position) = self.drops.iter().rposition(|drop| drop.event.seq == seq) {
             self.drops.remove(position);
         }
         self.backlog_events += 1;

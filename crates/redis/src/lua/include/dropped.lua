@@ -4,9 +4,10 @@
 -- unless that is shared. The sorted sets `dropped_by_number` and `dropped_by_time` have the ids.
 --
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
+-- `RESENT_DROP_SUFFIX` follows that of a resent copy, whose event may have been delivered.
 --@include queue outbox dropped_list drop_warnings backlog_warnings loss journal
 --@records drop requeued
---@constants ORIGINAL_SEQ_PREFIX RECORDS_COPIES_MARK
+--@constants ORIGINAL_SEQ_PREFIX RECORDS_COPIES_MARK RESENT_DROP_SUFFIX
 
 -- Takes an event out of the dropped list. Returns its metadata and body, or nil.
 local function remove_from_dropped(endpoint, id)
@@ -118,7 +119,8 @@ local function drop_event(lane, is_head, reason, keep)
     if not keep then count_gone(endpoint, event) end
   end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
-  if call('RPUSH', endpoint.drops, drop) > policy.log_events then call('LPOP', endpoint.drops) end
+  local suffix = event.resent == 1 and policy.marks_resent_drops == 1 and RESENT_DROP_SUFFIX or ''
+  if call('RPUSH', endpoint.drops, drop .. suffix) > policy.log_events then call('LPOP', endpoint.drops) end
   journal_drop(endpoint, drop)
   if keep and not is_erased(event) then
     add_dropped(endpoint, event, dropped[1], dropped[2], reason)
