@@ -196,20 +196,20 @@ impl Service {
         }
         stored.attempts.truncate(ATTEMPTS_MAX);
         // The payload that the store keeps can be that of an earlier event with the id.
-        let received_ms = archived.event.as_ref().map_or(0, |event| event.at_ms);
+        let archived_payload_ms = archived.event.as_ref().map_or(0, |event| event.at_ms);
         stored.located.take_if(|LocatedEvent { event, place }| {
             let is_earlier_copy = matches!(Origin::of(event, false), Origin::CopyOf(seq) if Some(seq) < archived.seq);
-            place.is_none() && (event.at_ms < received_ms || is_earlier_copy)
+            place.is_none() && (event.at_ms < archived_payload_ms || is_earlier_copy)
         });
         let located =
             stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));
         is_incomplete |= archived.is_incomplete;
         // A log that has expired as a whole shows no missing rows.
-        let missing_until_ms = if stored_rows == 0 { Some(u64::MAX) } else { log.missing_until_ms };
+        let log_lacks_until_ms = if stored_rows == 0 { Some(u64::MAX) } else { log.missing_until_ms };
         let mut gaps = Vec::new();
         if let Some(archive) = self.archive()
             && !has_all_attempts
-            && let Some(until_ms) = missing_until_ms.filter(|until_ms| *until_ms >= archived.received_ms)
+            && let Some(until_ms) = log_lacks_until_ms.filter(|until_ms| *until_ms >= archived.received_ms)
         {
             match archive.gaps(workspace, archived.received_ms..until_ms.saturating_add(1)).await {
                 Ok(found) => gaps = found,
