@@ -191,9 +191,9 @@ impl QueryStore for RedisStore {
             redis::Value::Nil => return Ok(None),
             stored => bytes(stored)?,
         };
-        let LossRecord { events, since_ms, last_ms, epoch, is_told, copies } =
+        let LossRecord { events, since_ms, last_ms, epoch, is_told, copies, last_seq } =
             LossRecord::decode_stored(&record).ok_or_else(|| corrupt("a count of lost events"))?;
-        Ok((events > 0).then_some(Loss { events, copies, since_ms, last_ms, epoch, is_told: is_told == 1 }))
+        Ok((events > 0).then_some(Loss { events, copies, since_ms, last_ms, last_seq, epoch, is_told: is_told == 1 }))
     }
 
     async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>> {

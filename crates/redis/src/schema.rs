@@ -283,6 +283,7 @@ record! {
         epoch: u64,
         is_told: u8,
         copies: u64,
+        last_seq: u64,
     }
 }
 

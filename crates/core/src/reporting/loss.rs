@@ -27,6 +27,8 @@ pub struct Loss {
     pub since_ms: u64,
     /// When the last of them was lost.
     pub last_ms: u64,
+    /// The highest number that the endpoint had given an event at that moment.
+    pub last_seq: u64,
     /// The enable epoch in which the outage has disabled the endpoint, or would.
     pub epoch: u64,
     /// Whether the owner was warned.
@@ -37,28 +39,33 @@ pub struct Loss {
 #[derive(Clone, Copy, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
 pub struct LostEvent {
+    pub seq: u64,
     pub queued_ms: u64,
     pub is_copy: bool,
+    pub last_seq: u64,
     pub enable_epoch: u64,
     pub is_enabled: bool,
 }
 
 impl Loss {
-    /// Counts an event. One that was already queued at the previous loss belongs to the same outage.
+    /// Counts an event. One that was already queued at the previous loss belongs to the same outage. Its number shows
+    /// that whatever the clock does.
     pub fn count(previous: Option<Self>, event: LostEvent, now_ms: u64) -> Self {
         let epoch = event.enable_epoch + u64::from(event.is_enabled);
         let since_ms = if event.is_copy { 0 } else { event.queued_ms };
-        let goes_on = |loss: &Self| {
-            event.queued_ms <= loss.last_ms || loss.epoch == epoch && now_ms < loss.last_ms + LOSS_PAUSE_MS
-        };
+        let goes_on =
+            |loss: &Self| event.seq <= loss.last_seq || loss.epoch == epoch && now_ms < loss.last_ms + LOSS_PAUSE_MS;
+        let last_seq = event.last_seq;
         let Some(loss) = previous.filter(goes_on) else {
-            return Self { events: 1, copies: event.is_copy.into(), since_ms, last_ms: now_ms, epoch, is_told: false };
+            let copies = event.is_copy.into();
+            return Self { events: 1, copies, since_ms, last_ms: now_ms, last_seq, epoch, is_told: false };
         };
         Self {
             events: loss.events + 1,
             copies: loss.copies + u64::from(event.is_copy),
             since_ms: loss.since_ms.min(since_ms),
             last_ms: now_ms,
+            last_seq,
             epoch: if event.is_enabled { loss.epoch } else { epoch },
             is_told: loss.is_told,
         }
@@ -97,7 +104,7 @@ mod tests {
 
     #[test]
     fn an_archive_has_nothing_from_before_its_beginning_or_its_retention() {
-        let loss = Loss { events: 3, copies: 0, since_ms: 10, last_ms: 20, epoch: 1, is_told: true };
+        let loss = Loss { events: 3, copies: 0, since_ms: 10, last_ms: 20, last_seq: 3, epoch: 1, is_told: true };
         let second = Some(Duration::from_secs(1));
         assert!(loss.may_be_archived(Some(5), second, 30));
         assert!(!loss.may_be_archived(Some(25), second, 30));

@@ -15,6 +15,7 @@ promises! {
     the_owner_is_warned_once_a_day_before_dropped_events_expire,
     there_is_no_warning_of_events_that_were_discarded_or_recovered,
     the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once,
+    the_count_of_an_outage_outlasts_a_step_back_of_the_clock,
     a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_and_at_the_first_loss,
     a_burst_that_fills_a_backlog_and_loses_events_causes_one_warning,
     a_dropped_event_is_lost_to_another_with_its_id_but_not_to_its_own_copy,
@@ -80,6 +81,20 @@ async fn the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once(open
         let loss = fixture.store.loss(&workspace, &endpoint).await.expect("loss").expect("a count");
         assert_eq!((loss.events, loss.last_ms - loss.since_ms), (lost, lost * 1_000));
     }
+}
+
+async fn the_count_of_an_outage_outlasts_a_step_back_of_the_clock(open: &Open) {
+    let mut policy = Policy { gentle_enable: false, ..Policy::default() };
+    (policy.limits.backlog_events, policy.limits.dropped_events) = (3, 0);
+    let fixture = StoreFixture::open_with(open, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.disable("ep_a").await;
+    fixture.publish(&["1", "2", "3", "4"]).await;
+    fixture.clock.step(-3_600_000);
+    fixture.publish(&["5"]).await;
+    fixture.enable("ep_a").await;
+    fixture.publish(&["6"]).await;
+    assert_eq!(lost(&fixture).await, 3);
 }
 
 async fn a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_and_at_the_first_loss(open: &Open) {

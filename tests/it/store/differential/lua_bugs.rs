@@ -77,7 +77,7 @@ const BUGS: &[Bug] = &[
     (61, "if list.full_warned_ms > 0 and list.full_epoch", "if false and list.full_epoch"),
     (61, "oldest_ms + PROGRESS_AFTER_MS > now or not may_send(endpoint)", "false"),
     (61, "if loss.is_told == 1 or endpoint.is_evicted", "if endpoint.is_evicted"),
-    (61, "event.at_ms <= loss.last_ms or loss.epoch == epoch and", "false and"),
+    (61, "event.seq <= loss.last_seq or loss.epoch == epoch and", "false and"),
     // endpoints that are behind
     (61, "args.includes_behind and is_behind_or", "is_behind_or"),
     (61, "math.floor(events / per_request) * interval_us", "0"),

@@ -44,8 +44,10 @@ impl EndpointState {
     pub fn count_lost(&mut self, seq: u64, event: &QueuedEvent, now_ms: u64) {
         self.dropped_list.gone.add(seq);
         let event = LostEvent {
+            seq,
             queued_ms: event.at_ms,
             is_copy: event.resend,
+            last_seq: self.last_seq,
             enable_epoch: self.enable_epoch,
             is_enabled: self.disabled.is_none(),
         };

@@ -23,11 +23,12 @@ local function count_gone(endpoint, event, has_expired)
   local loss = endpoint.loss
   local epoch = endpoint.enable_epoch + endpoint.is_enabled
   local since_ms = event.resent == 1 and 0 or event.at_ms
-  local goes_on = event.at_ms <= loss.last_ms or loss.epoch == epoch and now < loss.last_ms + LOSS_PAUSE_MS
+  local goes_on = event.seq <= loss.last_seq or loss.epoch == epoch and now < loss.last_ms + LOSS_PAUSE_MS
   if loss.events == 0 or not goes_on then
     loss.events, loss.copies, loss.since_ms, loss.epoch, loss.is_told = 0, 0, since_ms, epoch, 0
   end
   loss.events, loss.since_ms, loss.last_ms = loss.events + 1, math.min(loss.since_ms, since_ms), now
+  loss.last_seq = endpoint.last_seq
   if event.resent == 1 then loss.copies = loss.copies + 1 end
   if endpoint.is_enabled == 0 then loss.epoch = epoch end
   if not has_expired then warn_of_loss(endpoint, loss) end
