@@ -2,10 +2,13 @@
 
 use recadero::store::search::Search;
 use recadero::store::seek::Seek;
+use recadero_core::ids::Partition;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::policy::Policy;
+use recadero_core::store::journal::{ArchiveLink, LinkState};
 
-use super::backends::open_redis;
+use super::backends::{PARTITIONS, open_redis};
 use super::redis_data::key;
 use super::store_fixture::{HOUR, StoreFixture, counts, ep, ev, partition_of, ws};
 use crate::fixtures::endpoint_config;
@@ -118,4 +121,23 @@ async fn searches_and_reports_pass_over_damage_and_say_that_they_are_incomplete(
     let found = store.find_readable_event(&ev("1")).await.unwrap();
     assert_eq!((found.found.len(), found.is_incomplete), (2, true));
     assert_eq!(store.memory_reports().await.unwrap()[0].partitions.len(), 3);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_damaged_journal_does_not_keep_the_archive_from_resuming_for_the_others() {
+    let policy = Policy { archive: Some(Default::default()), ..Policy::default() };
+    let fixture = StoreFixture::open_with(&open_redis, policy).await;
+    let (journal, paused_ms) = (fixture.store.journal().unwrap(), fixture.now_ms() - 1_000);
+    let pause = ["HSET", "recadero:meta", "archive_began_ms", "1", "archive_paused_ms", &paused_ms.to_string()];
+    fixture.server().cli(&pause).await;
+    fixture.server().cli(&["HSET", "recadero:meta", "archive_since_ms", &fixture.now_ms().to_string()]).await;
+    fixture.server().cli(&["HSET", &key("partition"), "journal_gap", "text"]).await;
+
+    let link = journal.archive_link().await.unwrap();
+    assert!(journal.link_archive(link, ArchiveLink { state: LinkState::Linked, ..link }, None).await.unwrap());
+    let others: Vec<_> = (0..PARTITIONS).map(Partition).filter(|other| *other != partition_of("w")).collect();
+    for status in journal.journal_status(&others).await {
+        assert_eq!(status.unwrap().last_gap.map(|gap| gap.since_ms), Some(paused_ms));
+    }
 }

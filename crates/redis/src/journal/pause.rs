@@ -6,6 +6,7 @@
 use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
 use recadero_core::store::Result;
+use recadero_core::store::damage::{Omissions, StorePart};
 
 use super::scripts::NotePause;
 use crate::RedisStore;
@@ -23,6 +24,8 @@ pub(super) struct Pause {
 
 impl RedisStore {
     /// Records the archive's last pause as a gap of every journal. `None` if there was none, or if all earlier history has expired.
+    ///
+    /// A damaged partition is reported and skipped, so that the others are archived again.
     pub(super) async fn record_pause(&self) -> Result<Option<Pause>> {
         let mut command = redis::cmd("HMGET");
         command.arg(self.keys.meta());
@@ -35,14 +38,14 @@ impl RedisStore {
         if paused_ms == 0 || resumed_ms.is_some_and(|at_ms| paused_ms + retention_ms < at_ms) {
             return Ok(None);
         }
-        let partitions: Vec<_> = (0..self.partitions).map(Partition).collect();
-        for group in self.call_groups(&partitions, |partition| *partition) {
+        let omissions = Omissions::new(&self.telemetry, "archive");
+        for partition in (0..self.partitions).map(Partition) {
             let call = self.call(&NotePause {
-                partitions: group.iter().map(|partition| Key(self.keys.partition(*partition))).collect(),
+                partition: Key(self.keys.partition(partition)),
                 since_ms: paused_ms,
                 until_ms: resumed_ms.map(|at_ms| at_ms.max(known_ms)),
             });
-            self.connections.run(&call).await?;
+            omissions.unless_damaged(self.connections.run(&call).await, || StorePart::Partition(partition))?;
         }
         Ok(Some(Pause { began_ms: number(began)?, resumed_ms }))
     }

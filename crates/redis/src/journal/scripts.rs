@@ -22,7 +22,7 @@ declare_scripts! {
     } -> bool;
 
     NotePause = "note_pause" {
-        partitions: Vec<Key>,
+        partition: Key,
         since_ms: u64,
         /// `None` for the present.
         until_ms: Option<u64>,

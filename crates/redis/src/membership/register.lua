@@ -23,6 +23,10 @@ redis.call('HSETNX', meta, 'partitions', args.partitions)
 if is_new and args.has_archive ~= (redis.call('HEXISTS', meta, 'archive_since_ms') == 1) then
   local state = redis.call('HGET', meta, 'archive_state')
   if not state or state == 'linked' then redis.call('HSET', meta, 'archive_state', 'off') end
+  -- A release of format 6 links the archive without deleting the times of its last pause.
+  if state == 'linked' and not args.has_archive then
+    redis.call('HDEL', meta, 'archive_began_ms', 'archive_paused_ms', 'archive_known_ms')
+  end
 end
 if args.has_archive then
   -- Processes that run already begin to write journals at their next heartbeat.
