@@ -381,11 +381,27 @@ impl QueryStore for RedisStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<u64>> {
-        let (lookup, seq) = self.locate(workspace, endpoint, event, true, Scope::Within(Duration::MAX)).await?;
-        match lookup.found().filter(|located| located.place.is_some()) {
-            Some(located) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
-            waiting => Ok(waiting.and(seq)),
+        match self.waiting_seq_within(workspace, endpoint, event, Duration::MAX).await? {
+            Lookup::Found(seq) => Ok(Some(seq)),
+            Lookup::Absent | Lookup::Unfinished(_) => Ok(None),
         }
+    }
+
+    async fn waiting_seq_within(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        time_max: Duration,
+    ) -> Result<Lookup<u64>> {
+        let seq = match self.locate(workspace, endpoint, event, true, Scope::Within(time_max)).await? {
+            (Lookup::Unfinished(progress), _) => return Ok(Lookup::Unfinished(progress)),
+            (Lookup::Absent, _) => None,
+            (Lookup::Found(located), _) if located.place.is_none() => None,
+            (Lookup::Found(located), _) if located.event.resend => first_seq(self, workspace, endpoint, event).await?,
+            (Lookup::Found(_), seq) => seq,
+        };
+        Ok(seq.map_or(Lookup::Absent, Lookup::Found))
     }
 
     async fn payload(

@@ -67,12 +67,15 @@ async fn requests_that_run_out_of_time_say_how_far_they_came() {
     assert!(has_searched(&service).await);
 
     let data = "/v1/workspaces/acme/contacts/ana/data";
-    let (lookup, erasure) = tokio::join!(
+    let (lookup, handover, erasure) = tokio::join!(
         late(&service, format!("GET {endpoint}/events/e2401"), "{}"),
+        late(&service, format!("POST {endpoint}/enable"), r#"{"after": "e2401"}"#),
         late(&service, format!("DELETE {data}"), "{}"),
     );
-    assert_eq!((lookup.0, erasure.0), (503, 202));
-    assert!(lookup.1["detail"].as_str().unwrap().contains("128 of 2500"), "{lookup:?}");
+    assert_eq!((lookup.0, handover.0, erasure.0), (503, 503, 202));
+    for (_, problem) in [lookup, handover] {
+        assert!(problem["detail"].as_str().unwrap().contains("128 of 2500"), "{problem}");
+    }
     let rest = service.delete(&format!("{data}?cursor={}", erasure.1["next_cursor"].as_str().unwrap())).await.body;
     assert_eq!(erasure.1["waiting_events"].as_u64().unwrap() + rest["waiting_events"].as_u64().unwrap(), 25);
 

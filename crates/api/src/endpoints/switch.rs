@@ -11,9 +11,10 @@ use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::hand_over::try_hand_over;
 use recadero_core::store::records::{Endpoint, StatusChange, Switch};
 use recadero_core::store::restore::{Restored, count_restorable, restore};
-use recadero_core::store::scans::{Discard, Enabling};
+use recadero_core::store::scans::{Discard, Enabling, Lookup};
 
 use super::Backlog;
+use crate::history::lookup::unfinished;
 use crate::request::conditional::IfMatch;
 use crate::serve::admit::{begin_scan, scan_time_left};
 use crate::{Code, Problem, ProblemReason, Service, audit};
@@ -124,19 +125,17 @@ impl Service {
         }
         // This comes first because it also limits the searches, which read the backlog.
         self.limit_change_rate(workspace)?;
-        let search = tokio::time::timeout(begin_scan(), self.store.waiting_seq(workspace, endpoint, after));
-        let too_far = |_| {
-            let detail =
-                format!("the time was over before {after} was found among the waiting events, so nothing was changed");
-            Problem::new(Code::TimedOut, detail)
-        };
-        let Some(last_seq) = search.await.map_err(too_far)?? else {
-            let detail = format!(
-                "the event {after} does not wait for this endpoint, so nothing was changed; try again if it is still in \
-                 RabbitMQ, name a later event if it was resent, or enable the endpoint without after if it is older than \
-                 all waiting events"
-            );
-            return Err(Problem::new(Code::Conflict, detail));
+        let last_seq = match self.store.waiting_seq_within(workspace, endpoint, after, begin_scan()).await? {
+            Lookup::Found(seq) => seq,
+            Lookup::Unfinished(progress) => return Err(unfinished(progress)),
+            Lookup::Absent => {
+                let detail = format!(
+                    "the event {after} does not wait for this endpoint, so nothing was changed; try again if it is still \
+                     in RabbitMQ, name a later event if it was resent, or enable the endpoint without after if it is older \
+                     than all waiting events"
+                );
+                return Err(Problem::new(Code::Conflict, detail));
+            }
         };
         if before.config.unverified {
             self.verify_endpoint(workspace, &before).await?;

@@ -1,6 +1,7 @@
 //! What the API and the console show: workspaces, endpoints, the error quota, attempts and dropped events.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use async_trait::async_trait;
 
@@ -273,6 +274,18 @@ pub trait QueryStore: Send + Sync {
         _event: &EventId,
     ) -> Result<Option<u64>> {
         Err(StoreError::Refused("this store cannot find the number of an event".to_owned()))
+    }
+
+    /// Like [`Self::waiting_seq`], but it searches only for this long. The default searches everything.
+    #[doc(hidden)]
+    async fn waiting_seq_within(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        _time_max: Duration,
+    ) -> Result<Lookup<u64>> {
+        Ok(self.waiting_seq(workspace, endpoint, event).await?.map_or(Lookup::Absent, Lookup::Found))
     }
 
     /// Finds an event whose payload the endpoint still has, as [`locate_event`](Self::locate_event) does.

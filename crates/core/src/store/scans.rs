@@ -20,8 +20,8 @@ pub enum Scope {
 
 /// The result of a lookup.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Lookup {
-    Found(Box<LocatedEvent>),
+pub enum Lookup<T = Box<LocatedEvent>> {
+    Found(T),
     Absent,
     /// The time was over first.
     Unfinished(Progress),
