@@ -14,7 +14,7 @@ use super::store_fixture::{HOUR, StoreFixture, counts, ep, ev, partition_of, ws}
 use crate::fixtures::endpoint_config;
 
 /// A workspace in the partition of `w` that maintenance visits after it.
-fn neighbour() -> String {
+pub(super) fn neighbour() -> String {
     (0..).map(|number| format!("x{number}")).find(|name| partition_of(name) == partition_of("w")).unwrap()
 }
 

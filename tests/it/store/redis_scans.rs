@@ -15,12 +15,14 @@ use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::erasure::ErasurePosition;
 use recadero_core::store::scans::{Discard, Lookup, Scope};
-use recadero_core::store::{AdminStore, ErasureStore, QueryStore};
+use recadero_core::store::{AdminStore, ErasureStore, MaintenanceStore, QueryStore};
 use tokio::sync::Notify;
 
 use super::backends::{open_redis, redis_options};
+use super::redis_damage::neighbour;
 use super::redis_data::key;
 use super::store_fixture::{MINUTE, StoreFixture, contact, ep, erase_contact, ev, partition_of, ws};
+use crate::fixtures::endpoint_config;
 
 const EVENTS: u64 = 7_000;
 const LISTED: u64 = 300;
@@ -224,6 +226,24 @@ async fn the_searches_of_all_processes_share_a_budget_that_leaves_room_for_erasu
         () = searches => panic!("the searches have not waited, or the erasure has waited for them"),
         () = erasure => {}
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn expiry_keeps_to_the_budget_of_its_workspace_and_delays_no_other() {
+    let fixture = long_backlog().await;
+    fixture.set_plan(&neighbour(), "advanced").await;
+    fixture.store.put_endpoint(&ws(&neighbour()), &ep("ep_x"), &endpoint_config(1, 1)).await.unwrap();
+    fixture.append(&[fixture.event(&neighbour(), "old", None).await]).await;
+    // By the server's clock, all events have expired. Discards have used up their share.
+    let store = RedisStore::open(redis_options(fixture.server(), fixture.policy.clone()), Telemetry::default());
+    let store = store.await.expect("a store");
+    fixture.server().query(&["HSET", &key("workspace:w"), "scans", "9999999999999 0 0 0 5000"]).await.unwrap();
+
+    let step = store.maintain(partition_of("w"), None).await.unwrap();
+    let expired = |endpoint| step.dropped.iter().find(|it| it.endpoint == ep(endpoint)).map_or(0, |it| it.count);
+    assert!((1..EVENTS / 2).contains(&expired("ep_a")), "{:?}", step.dropped);
+    assert_eq!(expired("ep_x"), 1);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -199,6 +199,14 @@ impl RedisStore {
             if !reply.has_more {
                 break;
             }
+            // The endpoints of later workspaces get steps of their own, so that they do not wait for this one's budget.
+            if let Some(workspace) = expiring {
+                let (these, later) = endpoints.split_at(endpoints.partition_point(|((of, _), _)| of <= workspace));
+                if !later.is_empty() {
+                    Box::pin(self.maintain_endpoints(these, step, omissions)).await?;
+                    return Box::pin(self.maintain_endpoints(later, step, omissions)).await;
+                }
+            }
         }
         step.oldest_ms = step.oldest_ms.max(last.oldest_ms);
         step.oldest_enabled_ms = step.oldest_enabled_ms.max(last.oldest_enabled_ms);
