@@ -150,6 +150,9 @@ impl<'a> Scan<'a> {
         while let Some(source) = self.spent.pop() {
             if let Some(entry) = self.read_on(source).await? {
                 self.heads.push(Head { entry, source, direction: self.direction });
+            } else {
+                // This frees what the file's cursor has read ahead.
+                self.sources[source] = Source::Run(Run::default(), 0..0);
             }
         }
         let Some(entry) = self.take_head(is_wanted) else { return Ok(None) };
