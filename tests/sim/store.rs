@@ -17,7 +17,7 @@ use recadero::store::damage::Readable;
 use recadero::store::ephemeral::EphemeralKey;
 use recadero::store::erasure::{ErasurePosition, ErasureStep};
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
-use recadero::store::history::{EventState, History, LogReach};
+use recadero::store::history::{EventState, History, LogReach, PastEvent};
 use recadero::store::journal::{Erased, JournalStore, Marked};
 use recadero::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Postponement, Token,

@@ -129,9 +129,9 @@ async fn a_damaged_journal_does_not_keep_the_archive_from_resuming_for_the_other
     let policy = Policy { archive: Some(Default::default()), ..Policy::default() };
     let fixture = StoreFixture::open_with(&open_redis, policy).await;
     let (journal, paused_ms) = (fixture.store.journal().unwrap(), fixture.now_ms() - 1_000);
-    let pause = ["HSET", "recadero:meta", "archive_began_ms", "1", "archive_paused_ms", &paused_ms.to_string()];
+    let pause = ["HSET", "t:meta", "archive_began_ms", "1", "archive_paused_ms", &paused_ms.to_string()];
     fixture.server().cli(&pause).await;
-    fixture.server().cli(&["HSET", "recadero:meta", "archive_since_ms", &fixture.now_ms().to_string()]).await;
+    fixture.server().cli(&["HSET", "t:meta", "archive_since_ms", &fixture.now_ms().to_string()]).await;
     fixture.server().cli(&["HSET", &key("partition"), "journal_gap", "text"]).await;
 
     let link = journal.archive_link().await.unwrap();

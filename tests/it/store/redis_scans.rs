@@ -238,7 +238,7 @@ async fn expiry_keeps_to_the_budget_of_its_workspace_and_delays_no_other() {
     // By the server's clock, all events have expired. Discards have used up their share.
     let store = RedisStore::open(redis_options(fixture.server(), fixture.policy.clone()), Telemetry::default());
     let store = store.await.expect("a store");
-    fixture.server().query(&["HSET", &key("workspace:w"), "scans", "9999999999999 0 0 0 5000"]).await.unwrap();
+    fixture.server().query(&["HSET", &key("workspace:w"), "scans", "0 0 0 0 0 0 9999999999999 5000"]).await.unwrap();
 
     let step = store.maintain(partition_of("w"), None).await.unwrap();
     let expired = |endpoint| step.dropped.iter().find(|it| it.endpoint == ep(endpoint)).map_or(0, |it| it.count);
