@@ -132,7 +132,7 @@ async fn an_event_of_which_only_the_drop_of_a_copy_is_left_is_not_called_dropped
     let endpoint = service.endpoint().await;
     service.append(&endpoint, "delivered").await;
     service.attempt_for(&endpoint, 1).await;
-    assert_eq!(service.post(&format!("{endpoint}/events/delivered/resend"), "").await.status, 202);
+    assert_eq!(service.post(&format!("{endpoint}/events/delivered/resend"), "").await.status, 200);
     service.append(&endpoint, "discarded").await;
     service.post(&format!("{endpoint}/disable"), "").await;
     assert_eq!(service.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await.status, 200);

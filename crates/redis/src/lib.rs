@@ -66,7 +66,7 @@ use recadero_core::leases::clock_steps::ClockWatch;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT, FORMAT_REQUEUED};
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_NEWEST};
 use recadero_core::store::{AppendStore, Result};
 use redis::Cmd;
 use tokio_util::sync::DropGuard;
@@ -104,9 +104,8 @@ pub struct RedisStore {
     keys: Keys,
     connections: ConnectionPool,
     policy: Arc<Policy>,
-    /// The policy as scripts read it: before [`FORMAT_COMPACT`], from then on, and with the archive before
-    /// [`FORMAT_REQUEUED`] and from then on.
-    policy_arguments: [Bytes; 4],
+    /// The policy as scripts read it, for each format: without the archive, and with it.
+    policy_arguments: Arc<[[Bytes; 2]]>,
     partitions: u16,
     encryption: Encryption,
     registration: Registration,
@@ -141,14 +140,8 @@ impl RedisStore {
     /// What the included files of a script read.
     fn context(&self) -> Context {
         let now = self.script_clock.as_ref().map_or_else(Bytes::new, |clock| clock.unix_ms().to_string().into());
-        let format = self.registration.format();
-        let [oldest, compact, archiving, with_copies] = &self.policy_arguments;
-        let policy = match self.is_archiving() {
-            true if format >= FORMAT_REQUEUED => with_copies.clone(),
-            true => archiving.clone(),
-            false if format >= FORMAT_COMPACT => compact.clone(),
-            false => oldest.clone(),
-        };
+        let format = self.registration.format().min(FORMAT_NEWEST);
+        let policy = self.policy_arguments[format as usize][usize::from(self.is_archiving())].clone();
         Context { now, policy, frame: Bytes::new() }
     }
 

@@ -8,7 +8,7 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT, FORMAT_REQUEUED};
+use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::store::{Result, StoreError};
 
 use crate::admin::writers::Writers;
@@ -18,7 +18,7 @@ use crate::durability::{Durability, DurabilityCheck};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
 use crate::identity::Identities;
 use crate::keys::Keys;
-use crate::membership::format::{FORMAT_OLDEST_SERVED, Registration, StoredFormat};
+use crate::membership::format::{Registration, StoredFormat};
 use crate::replication::Replication;
 use crate::reply::{array, array_of, string};
 use crate::{RedisStore, schema, watch};
@@ -139,13 +139,9 @@ impl RedisStore {
             replication,
             _watch: Arc::new(watch.await),
             failures: Arc::default(),
-            policy_arguments: [
-                (FORMAT_OLDEST_SERVED, false),
-                (FORMAT_COMPACT, false),
-                (FORMAT_ARCHIVE, true),
-                (FORMAT_REQUEUED, true),
-            ]
-            .map(|(format, archives)| schema::policy_argument(&options.policy, format, archives)),
+            policy_arguments: (0..=FORMAT_NEWEST)
+                .map(|format| [false, true].map(|archives| schema::policy_argument(&options.policy, format, archives)))
+                .collect(),
             policy: Arc::new(options.policy),
             partitions: options.partitions,
             encryption,
