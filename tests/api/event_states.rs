@@ -127,19 +127,25 @@ async fn an_event_whose_delivery_has_left_the_log_is_not_called_dropped(kind: St
 }
 
 async fn an_event_of_which_only_the_drop_of_a_copy_is_left_is_not_called_dropped(kind: StoreKind) {
-    let limits = Limits { log_attempts: 3, log_events: 2, log_payloads: 1, dropped_events: 1, ..Limits::default() };
+    let limits = Limits { log_attempts: 3, log_events: 50, log_payloads: 60, dropped_events: 1, ..Limits::default() };
     let service = Service::with_limits(kind, limits).await;
     let endpoint = service.endpoint().await;
-    service.append(&endpoint, "delivered").await;
-    service.attempt_for(&endpoint, 1).await;
+    let deliver = async |id: String| {
+        service.append(&endpoint, &id).await;
+        service.attempt_for(&endpoint, 1).await;
+        service.pass(MINUTE);
+    };
+    deliver("delivered".to_owned()).await;
+    for number in 0..58 {
+        deliver(format!("earlier-{number}")).await;
+    }
     assert_eq!(service.post(&format!("{endpoint}/events/delivered/resend"), "").await.status, 200);
     service.append(&endpoint, "discarded").await;
     service.post(&format!("{endpoint}/disable"), "").await;
     assert_eq!(service.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await.status, 200);
-    for number in 0..40 {
-        service.append(&endpoint, &format!("later-{number}")).await;
-        service.pass(MINUTE);
-        service.attempt_for(&endpoint, 1).await;
+    // These take the place of the payload. The log still begins before the drop.
+    for number in 0..20 {
+        deliver(format!("later-{number}")).await;
     }
     assert_eq!(state(&service, &endpoint, "delivered").await, json!([null, null]));
     assert_eq!(state(&service, &endpoint, "discarded").await, json!(["dropped", "discarded"]));

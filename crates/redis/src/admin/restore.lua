@@ -85,8 +85,11 @@ local restored, restored_bytes, by_lane = 0, 0, {}
 local function take(entry, event)
   event.metadata, event.body = remove_from_dropped(endpoint, event.id)
   local drop = make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id)
-  call('LREM', endpoint.drops, -1, drop)
-  if event.resent == 1 then call('LREM', endpoint.drops, -1, drop .. RESENT_DROP_SUFFIX) end
+  -- A miss reads the whole list, so the likely form comes first. A copy that was dropped in format 6 has no mark.
+  local is_marked = event.resent == 1 and policy.marks_resent_drops == 1
+  if not is_marked or call('LREM', endpoint.drops, -1, drop .. RESENT_DROP_SUFFIX) == 0 then
+    call('LREM', endpoint.drops, -1, drop)
+  end
   record_requeued(endpoint, event.seq, event.seq, event)
   local lane = target_of(event)
   by_lane[lane] = by_lane[lane] or {}

@@ -67,7 +67,7 @@ const BUGS: &[Bug] = &[
     (61, "seq_of(head) < oldest_seq then end_lease(lane) else", "seq_of(head) < oldest_seq then clear_head(lane) else"),
     (9, "while newest and seq_of(newest) > seq do", "while false do"),
     (61, "call('LREM', endpoint.drops, -1, drop)", ""),
-    (61, "event.resent == 1 and policy.marks_resent_drops == 1 and", "false and"),
+    (61, "local suffix = event.resent == 1 and policy", "local suffix = false and policy"),
     (104, "math.max(event.at_ms, list.restored_ms)", "event.at_ms"),
     (61, "lane.delivered_below = delivered_below(lane)", "lane.delivered_below = read_attempt(lane.attempt).seq + 1"),
     (61, "delivered_below = seq + 1,", "delivered_below = 1,"),
