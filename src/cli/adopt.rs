@@ -25,9 +25,6 @@ const RABBITMQ_TIME_MAX: Duration = Duration::from_secs(3);
 /// Within this time, every process has seen a mark. The next command may rely on that.
 const MARK_SEEN_WITHIN: Duration = Duration::from_secs(3);
 
-/// How much older than the archive's newest record another partition's waiting records can have been.
-const JOURNAL_LAG_MS_MAX: u64 = 120_000;
-
 const EXAMPLES: &str = "\
 Examples:
   recadero adopt --dry-run                        See what Redis has, and what would happen
@@ -140,18 +137,18 @@ enum ArchiveStep {
 async fn change(store: &RedisStore, step: ArchiveStep) -> anyhow::Result<Adoption> {
     store.begin_adoption().await?;
     end_platform_access(store).await?;
-    let mut newest_ms = 0;
+    let mut archived_ms = 0;
     match step {
         ArchiveStep::Keep => {}
         ArchiveStep::Leave => {
             let left = ArchiveLink { state: LinkState::Left, identity: 0 };
             while !store.link_archive(store.archive_link().await?, left, None).await? {}
         }
-        ArchiveStep::TakeOver(archive) => newest_ms = archive.take_over().await?.unwrap_or(0),
+        ArchiveStep::TakeOver(archive) => archived_ms = archive.take_over().await?.unwrap_or(0),
     }
     let progress = Progress::default();
     let report = |so_far: &Adoption| progress.report(|| format!("{} workspaces so far", so_far.workspaces));
-    Ok(store.finish_adoption(newest_ms.saturating_sub(JOURNAL_LAG_MS_MAX), &report).await?)
+    Ok(store.finish_adoption(archived_ms, &report).await?)
 }
 
 /// The number of events in RabbitMQ's queues. `None` if the options do not name it, or it does not say.

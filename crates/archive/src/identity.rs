@@ -23,6 +23,9 @@ use crate::{Archive, lock};
 
 const OBJECT: &str = "identity.json";
 
+/// How much older than the archive's newest record another partition's waiting records can have been.
+const JOURNAL_LAG_MS_MAX: u64 = 120_000;
+
 /// How long the result of a check is relied on: for a write, for other work, and for the metric alone.
 const KEPT_FOR_WRITES: Duration = Duration::from_secs(1);
 const KEPT_FOR_WORK: Duration = Duration::from_secs(10);
@@ -170,11 +173,18 @@ impl Archive {
         Ok(files.len())
     }
 
-    /// Gives the archive to this store. It gets a new identity, so its previous store stops using it. Returns the time of
-    /// its newest record.
+    /// Gives the archive to this store. It gets a new identity, so its previous store stops using it. Returns the time up
+    /// to which it has all records of that store.
     pub async fn take_over(&self) -> Result<Option<u64>> {
         let store = self.journal()?;
         let files = self.list_all().await?;
+        let complete_until_ms = files.iter().map(|file| file.label.newest_ms.saturating_sub(JOURNAL_LAG_MS_MAX)).max();
+        // This store may have worked without an archive since then.
+        if let Some(since_ms) = complete_until_ms
+            && store.archive_link().await?.state != LinkState::Linked
+        {
+            store.add_gap_since(since_ms).await?;
+        }
         let linked = ArchiveLink { state: LinkState::Linked, identity: self.new_identity() };
         self.write_identity(linked.identity).await?;
         // A gap can be older than the archive, and so can the position that its first file follows.
@@ -183,7 +193,7 @@ impl Archive {
         if !store.link_archive(store.archive_link().await?, linked, since_ms).await? {
             return Err(changed_meanwhile());
         }
-        Ok(files.iter().map(|file| file.label.newest_ms).max())
+        Ok(complete_until_ms)
     }
 
     async fn standing(&self, age_max: Duration) -> Result<Standing> {

@@ -71,6 +71,10 @@ impl JournalStore for RedisStore {
         self.replicated(partitions, run).await
     }
 
+    async fn add_gap_since(&self, since_ms: u64) -> Result<()> {
+        self.add_gap_to_all(since_ms, None).await
+    }
+
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
         let mut groups = Vec::new();
         for group in self.call_groups(partitions, |partition| *partition) {

@@ -50,7 +50,11 @@ impl MembershipStore for RedisStore {
             }
             check_served(self.format()).and(alive)
         });
-        self.timed(StoreOperation::Heartbeat, heartbeat).await
+        let members = self.timed(StoreOperation::Heartbeat, heartbeat).await?;
+        if let Err(error) = self.record_late_start().await {
+            tracing::debug!(%error, "could not record what the archive has missed; the next heartbeat tries again");
+        }
+        Ok(members)
     }
 
     fn format(&self) -> u64 {

@@ -133,11 +133,12 @@ async fn a_damaged_journal_does_not_keep_the_archive_from_resuming_for_the_other
     fixture.server().cli(&pause).await;
     fixture.server().cli(&["HSET", "t:meta", "archive_since_ms", &fixture.now_ms().to_string()]).await;
     fixture.server().cli(&["HSET", &key("partition"), "journal_gap", "text"]).await;
+    let others: Vec<_> = (0..PARTITIONS).map(Partition).filter(|other| *other != partition_of("w")).collect();
+    fixture.server().cli(&["SET", &format!("t:{{p{:04}}}:partition", others[0].0), "text"]).await;
 
     let link = journal.archive_link().await.unwrap();
     assert!(journal.link_archive(link, ArchiveLink { state: LinkState::Linked, ..link }, None).await.unwrap());
-    let others: Vec<_> = (0..PARTITIONS).map(Partition).filter(|other| *other != partition_of("w")).collect();
-    for status in journal.journal_status(&others).await {
-        assert_eq!(status.unwrap().last_gap.map(|gap| gap.since_ms), Some(paused_ms));
-    }
+    let statuses = journal.journal_status(&[partition_of("w"), others[1], others[2]]).await;
+    let gaps = statuses.into_iter().map(|status| status.unwrap().last_gap.unwrap().since_ms);
+    assert_eq!(Vec::from_iter(gaps), [1, paused_ms, paused_ms]);
 }

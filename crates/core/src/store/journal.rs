@@ -66,6 +66,12 @@ pub trait JournalStore: Send + Sync {
     /// that time becomes a gap of every journal.
     async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool>;
 
+    /// Adds a gap until the present to every journal. The default is for a store that never takes an archive over.
+    #[doc(hidden)]
+    async fn add_gap_since(&self, _since_ms: u64) -> Result<()> {
+        Ok(())
+    }
+
     /// Returns the state of each journal. An empty one gets a [`Record::Nothing`] if a gap or an erasure waits.
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>>;
 

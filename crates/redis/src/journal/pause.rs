@@ -3,12 +3,14 @@
 //! Turning any archive on sets `archive_since_ms` to the present, because the store cannot tell yet which one it is. Once the
 //! archive is recognised, it gets its earlier beginning back, and readers find the pause as they find any other gap.
 
+use std::sync::atomic::Ordering;
+
 use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
 use recadero_core::store::Result;
 use recadero_core::store::damage::{Omissions, StorePart};
 
-use super::scripts::NotePause;
+use super::scripts::{NoteLateStart, NotePause};
 use crate::RedisStore;
 use crate::reply::{array_of, number};
 use crate::scripts::arguments::Key;
@@ -24,8 +26,6 @@ pub(super) struct Pause {
 
 impl RedisStore {
     /// Records the archive's last pause as a gap of every journal. `None` if there was none, or if all earlier history has expired.
-    ///
-    /// A damaged partition is reported and skipped, so that the others are archived again.
     pub(super) async fn record_pause(&self) -> Result<Option<Pause>> {
         let mut command = redis::cmd("HMGET");
         command.arg(self.keys.meta());
@@ -38,15 +38,31 @@ impl RedisStore {
         if paused_ms == 0 || resumed_ms.is_some_and(|at_ms| paused_ms + retention_ms < at_ms) {
             return Ok(None);
         }
+        self.add_gap_to_all(paused_ms, resumed_ms.map(|at_ms| at_ms.max(known_ms))).await?;
+        Ok(Some(Pause { began_ms: number(began)?, resumed_ms }))
+    }
+
+    /// A process without the archive's URL learns only from a heartbeat that it has to write journals. This records that
+    /// the archive lacks what it has done until then.
+    pub(crate) async fn record_late_start(&self) -> Result<()> {
+        if !self.registration.is_late_for_archive.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        let call = self.call(&NoteLateStart { meta: Key(self.keys.meta()) });
+        if let Some(since_ms) = self.connections.run(&call).await? {
+            self.add_gap_to_all(since_ms, None).await?;
+        }
+        self.registration.is_late_for_archive.store(false, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Adds a gap to every journal, by default until the present. A damaged partition is reported and skipped.
+    pub(super) async fn add_gap_to_all(&self, since_ms: u64, until_ms: Option<u64>) -> Result<()> {
         let omissions = Omissions::new(&self.telemetry, "archive");
         for partition in (0..self.partitions).map(Partition) {
-            let call = self.call(&NotePause {
-                partition: Key(self.keys.partition(partition)),
-                since_ms: paused_ms,
-                until_ms: resumed_ms.map(|at_ms| at_ms.max(known_ms)),
-            });
+            let call = self.call(&NotePause { partition: Key(self.keys.partition(partition)), since_ms, until_ms });
             omissions.unless_damaged(self.connections.run(&call).await, || StorePart::Partition(partition))?;
         }
-        Ok(Some(Pause { began_ms: number(began)?, resumed_ms }))
+        Ok(())
     }
 }

@@ -28,6 +28,10 @@ declare_scripts! {
         until_ms: Option<u64>,
     } -> ();
 
+    NoteLateStart = "note_late_start" {
+        meta: Key,
+    } -> Option<u64>;
+
     ReadStatus = "journal_status" {
         partitions: Vec<JournalKeys>,
     } -> JournalsReply;

@@ -9,6 +9,7 @@
 //! | `migration_run` | the number of the last run of `migrate`; see `migrate::writer` |
 //! | `archive_since_ms`, `archive_seen_ms` | the first and the last heartbeat of processes with an archive, while one is alive |
 //! | `archive_began_ms`, `archive_paused_ms` | the period in which the archive was on, until it resumes or is replaced |
+//! | `archive_on_ms` | when the archive was last turned on. After a pause, `archive_since_ms` is earlier. |
 //! | `archive_known_ms` | when all processes knew that the archive is on, if that is later than `archive_since_ms` |
 //! | `archive_state`, `archive_identity` | the fields of `ArchiveLink` |
 //! | `process:<id>` | the record `process`, renewed with each heartbeat |
@@ -185,6 +186,8 @@ pub(crate) struct Registration {
     census: watch::Sender<Option<Census>>,
     /// Whether it has said that it lacks the archive of other processes.
     is_warned: Arc<AtomicBool>,
+    /// Whether it has begun to write journals later than other processes, and has yet to record that.
+    pub is_late_for_archive: Arc<AtomicBool>,
 }
 
 impl Registration {
@@ -199,6 +202,7 @@ impl Registration {
             known: watch::Sender::new(stored),
             census: watch::Sender::new(None),
             is_warned: Arc::default(),
+            is_late_for_archive: Arc::default(),
         }
     }
 
@@ -235,7 +239,7 @@ impl RedisStore {
 
     /// Renews the registration of this process, and reads the format. `member` is its name as a deliverer.
     pub(crate) async fn register(&self, connection: &mut Connection, member: Option<&str>) -> Result<()> {
-        let Registration { field, name, working, known, census, is_warned } = &self.registration;
+        let Registration { field, name, working, known, census, is_warned, is_late_for_archive } = &self.registration;
         let working = working.get().map(|working| census::working_text(working()));
         let process = ProcessText {
             seen_ms: 0,
@@ -261,6 +265,9 @@ impl RedisStore {
         self.telemetry.emit(&TelemetryEvent::Census { census: counted });
         let before = known.send_replace(stored);
         let lacks_archive = self.policy.archive.is_none() && stored.archive_since_ms.is_some();
+        if lacks_archive && before.archive_since_ms.is_none() {
+            is_late_for_archive.store(true, Ordering::Relaxed);
+        }
         let was_warned = is_warned.swap(lacks_archive, Ordering::Relaxed);
         if lacks_archive && !was_warned {
             tracing::warn!(

@@ -30,15 +30,17 @@ if is_new and args.has_archive ~= (redis.call('HEXISTS', meta, 'archive_since_ms
 end
 if args.has_archive then
   -- Processes that run already begin to write journals at their next heartbeat.
-  if redis.call('HSETNX', meta, 'archive_since_ms', now_text) == 1 and #processes > 1 then
-    redis.call('HSET', meta, 'archive_known_ms', decimal(now + TIME_TO_NOTICE_MS))
+  if redis.call('HSETNX', meta, 'archive_since_ms', now_text) == 1 then
+    redis.call('HSET', meta, 'archive_on_ms', now_text)
+    if #processes > 1 then redis.call('HSET', meta, 'archive_known_ms', decimal(now + TIME_TO_NOTICE_MS)) end
   end
   redis.call('HSET', meta, 'archive_seen_ms', now_text)
 elseif math.abs(now - (redis.call('HGET', meta, 'archive_seen_ms') or now)) >= timeout_ms then
   -- Until the same archive is back, the first of several pauses counts.
   redis.call('HSETNX', meta, 'archive_began_ms', redis.call('HGET', meta, 'archive_since_ms') or now_text)
-  redis.call('HSETNX', meta, 'archive_paused_ms', now_text)
-  redis.call('HDEL', meta, 'archive_since_ms', 'archive_seen_ms')
+  -- The pause counts from the last heartbeat, because a failover may have undone an earlier beginning of it.
+  redis.call('HSETNX', meta, 'archive_paused_ms', redis.call('HGET', meta, 'archive_seen_ms'))
+  redis.call('HDEL', meta, 'archive_since_ms', 'archive_seen_ms', 'archive_on_ms')
 end
 local format = redis.call('HMGET', meta, 'schema', 'partitions', 'raising_from', 'old_keys', 'archive_since_ms')
 return registration_reply{format = format, processes = processes}
