@@ -18,6 +18,7 @@ promises! {
     recovered_events_are_delivered_in_lists_and_no_replay_of_dropped_ones_sends_them,
     a_restored_event_waits_again,
     a_drop_before_a_gap_is_unknown_and_can_still_be_replayed,
+    an_event_that_arrived_during_a_gap_does_not_get_the_state_of_an_earlier_one_with_its_id,
     events_with_the_same_id_are_each_replayed_with_their_own_payload,
     a_replay_leaves_another_event_with_the_same_id_in_the_dropped_list,
     a_missed_event_has_the_state_of_its_copies,
@@ -126,6 +127,17 @@ async fn a_drop_before_a_gap_is_unknown_and_can_still_be_replayed(kind: StoreKin
     it.after(HOUR).await.deliver_new(&endpoint, names("later", 0..9)).await;
     assert_eq!(state(it.after(8 * DAY).await, &endpoint, "e").await, Value::Null);
     assert_eq!(count(&it, &endpoint, of_dropped(true)).await, 1);
+}
+
+async fn an_event_that_arrived_during_a_gap_does_not_get_the_state_of_an_earlier_one_with_its_id(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.append_body(&endpoint, "same", "[1]").await;
+    it.deliver(&endpoint).await;
+    it.after(DAY).await.append_body(&endpoint, "same", "[2]").await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    let event = it.after(HOUR).await.get(&format!("{endpoint}/events/same")).await.body;
+    assert_eq!((&event["state"], &event["payload"]), (&json!("waiting"), &json!([2])), "{event}");
 }
 
 async fn events_with_the_same_id_are_each_replayed_with_their_own_payload(kind: StoreKind) {

@@ -147,6 +147,13 @@ pub(crate) struct StoredRows {
     pub missing_until_ms: Option<u64>,
 }
 
+/// Whether the store has a later event with the id of the archive's, which arrived during a gap.
+fn has_later_event(archived: &ArchivedEvent, rows: &[Attempt], located: Option<&LocatedEvent>) -> bool {
+    let Some(archived_seq) = archived.seq else { return false };
+    let was_attempted = rows.iter().any(|attempt| !attempt.row.resend && attempt.seq > archived_seq);
+    was_attempted || located.is_some_and(|it| !it.event.resend && it.event.at_ms > archived.received_ms)
+}
+
 impl Service {
     /// Returns what is recorded about the latest event with an id. `None` if that is nothing.
     pub async fn event_record(
@@ -161,7 +168,7 @@ impl Service {
             lookup => (lookup.found(), None),
         };
         let mut is_incomplete = stopped.is_some();
-        let archived = match self.archive() {
+        let mut archived = match self.archive() {
             None => Default::default(),
             Some(archive) => match archive.event(workspace, endpoint, id).await {
                 Ok(archived) => archived,
@@ -179,6 +186,9 @@ impl Service {
         } else {
             self.stored_rows(workspace, endpoint, |attempt| attempt.row.event_id == *id).await?
         };
+        if !has_all_attempts && has_later_event(&archived, &log.rows, located.as_ref()) {
+            archived = ArchivedEvent { seq: None, state: None, event_type: None, event: None, ..archived };
+        }
         let stored_rows = log.rows.len();
         let attempts = merge_attempts(log.rows, archived.attempts);
         // The archive's rows alone do not show that nothing has followed them.
