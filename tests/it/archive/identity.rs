@@ -41,6 +41,25 @@ async fn another_installation_touches_nothing_and_says_why_until_it_takes_the_ar
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn the_time_in_which_data_had_left_its_archive_is_a_gap_when_it_takes_the_archive_back() {
+    let mut it = Archived::start(&[]).await;
+    it.with_events("w", &Receiver::ok().await, 3).await;
+    it.service.process.term(TIMEOUT).await;
+    let records = it.export(&["--workspace", "w"]).await;
+    let received_at = records.iter().find_map(|record| record["received_at"].as_str()).unwrap().to_owned();
+    assert_eq!(it.run(&["adopt"], &[]).await.0, 0);
+    assert_eq!(it.run(&["adopt", "--archive"], &[]).await.0, 0);
+    it.service.process.restart().await;
+
+    let begins_at_last_record = async || {
+        let records = it.export(&["--workspace", "w"]).await;
+        records.iter().any(|record| record["kind"] == "gap" && record["since"].as_str().unwrap() <= &*received_at)
+    };
+    until("a gap covers all since the last record", TIMEOUT, begins_at_last_record).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn the_drill_of_a_restore_leaves_the_archive_alone() {
     let (production, receiver) = (Archived::start(&[]).await, Receiver::ok().await);
     production.with_events("w", &receiver, 5).await;
