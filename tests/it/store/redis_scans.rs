@@ -295,6 +295,17 @@ async fn one_large_head_does_not_inflate_the_memory_of_a_borrower() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_few_large_events_count_for_a_borrower_even_if_redis_does_not_tell_its_memory() {
+    let mut policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), ..Policy::default() };
+    policy.limits.backlog_events = 100;
+    let fixture = large_events_in_front(policy, 40).await;
+    fixture.server().cli(&["ACL", "SETUSER", "default", "-memory"]).await;
+    let borrower = fixture.store.borrowers(&[partition_of("w")]).await.unwrap().remove(0);
+    assert!((6_000_000..11_000_000).contains(&borrower.memory), "{borrower:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_step_ends_early_among_events_that_are_larger_than_their_average() {
     let fixture = large_events_in_front(Policy::default(), 80).await;
     let (w, a) = (ws("w"), ep("ep_a"));

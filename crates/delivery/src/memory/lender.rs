@@ -22,6 +22,11 @@ use crate::scheduler::Waker;
 /// The number of steps of evictions that run at the same time. One after the other, they would be slower than appends.
 const STEPS_AT_ONCE: usize = 16;
 
+/// The pause between two measurements of a node, for each borrower, unless the intake is about to stop. It is five times as
+/// long in a deliverer that does not act for the node.
+const PAUSE_PER_BORROWER: Duration = Duration::from_millis(10);
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+
 /// What a node has lent after a look.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Lent {
@@ -36,15 +41,16 @@ pub struct Lender {
     components: Components,
     members: Arc<Members>,
     waker: Waker,
-    /// Two loops take memory back. At the same time, both would evict for the same shortage.
-    turn: tokio::sync::Mutex<()>,
+    /// When the borrowers of each node may be measured again, by its first partition and in monotonic time. The lock is held
+    /// while memory is taken back, because two loops do that, and both would evict for the same shortage.
+    measure_at: tokio::sync::Mutex<BTreeMap<Partition, Duration>>,
     /// Until when borrowers whose eviction was refused are left out, in monotonic time.
     refused_until: Mutex<BTreeMap<(WorkspaceId, EndpointId), Duration>>,
 }
 
 impl Lender {
     pub fn new(components: Components, members: Arc<Members>, waker: Waker) -> Self {
-        Self { components, members, waker, turn: tokio::sync::Mutex::new(()), refused_until: Mutex::default() }
+        Self { components, members, waker, measure_at: Default::default(), refused_until: Mutex::default() }
     }
 
     /// The borrowers of a node whose events can be evicted.
@@ -66,8 +72,15 @@ impl Lender {
 
     /// Frees up to this much borrowed memory on a node.
     pub async fn take_back(&self, node: &NodeMemory, memory: u64) -> Result<Lent> {
-        let _turn = self.turn.lock().await;
+        let mut measure_at = self.measure_at.lock().await;
+        let measure_at = measure_at.entry(node.first_partition()).or_default();
+        if self.components.clock.monotonic() < *measure_at && critical_bytes(node.usage) == 0 {
+            return Ok(Lent::Remaining);
+        }
         let borrowers = self.borrowers(node).await?;
+        let pauses =
+            u32::try_from(borrowers.len()).unwrap_or(u32::MAX).saturating_mul(if self.acts_for(node) { 1 } else { 5 });
+        *measure_at = self.components.clock.monotonic() + PAUSE_MAX.min(PAUSE_PER_BORROWER * pauses);
         if borrowers.is_empty() {
             return Ok(Lent::Nothing);
         }

@@ -23,14 +23,14 @@ local function average_shared_bytes(endpoint, events, samples_max, metadata_at)
   return sum / samples
 end
 
--- Returns the average bytes of the events in a list. Redis extrapolates them from the list's first `nodes`.
-local function bytes_per_event(endpoint, list, events, samples_max, nodes)
+-- Returns the average bytes of the events in a list. Redis extrapolates them from the list's first nodes.
+local function bytes_per_event(endpoint, list, events, samples_max)
   if events == 0 then return 0 end
   local function metadata_at(index)
     local near_end = index < events / 2 and math.min(index, SAMPLE_DEPTH_MAX) or math.max(index, events - SAMPLE_DEPTH_MAX)
     return call('LINDEX', list, 2 * near_end)
   end
-  return memory_of(list, events, EVENT_BYTES, nodes) / events + average_shared_bytes(endpoint, events, samples_max, metadata_at)
+  return memory_of(list, events, EVENT_BYTES) / events + average_shared_bytes(endpoint, events, samples_max, metadata_at)
 end
 
 -- Limits that average for waiting events, whose published size is exact. One large sample must not count for all of them.
