@@ -209,6 +209,10 @@ impl JournalStore for Connection {
             .await
     }
 
+    async fn add_gap_since(&self, since_ms: u64) -> Result<()> {
+        self.process.call(self.memory().add_gap_since(since_ms)).await
+    }
+
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
         let journals = self.process.call(async { Ok(self.memory().journal_status(partitions).await) }).await;
         journals.unwrap_or_else(|error| vec![Err(error); partitions.len()])

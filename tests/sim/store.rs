@@ -976,6 +976,15 @@ impl QueryStore for Connection {
     async fn waiting_seq(&self, workspace: &WorkspaceId, endpoint: &EndpointId, id: &EventId) -> Result<Option<u64>> {
         self.memory().waiting_seq(workspace, endpoint, id).await
     }
+    async fn waiting_seq_within(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+        time_max: Duration,
+    ) -> Result<Lookup<u64>> {
+        self.memory().waiting_seq_within(workspace, endpoint, id, time_max).await
+    }
     async fn payload(
         &self,
         workspace: &WorkspaceId,

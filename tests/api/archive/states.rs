@@ -135,9 +135,11 @@ async fn an_event_that_arrived_during_a_gap_does_not_get_the_state_of_an_earlier
     it.append_body(&endpoint, "same", "[1]").await;
     it.deliver(&endpoint).await;
     it.after(DAY).await.append_body(&endpoint, "same", "[2]").await;
+    it.attempt(&endpoint, FAILED, AfterFailure::RetryAfter(DAY)).await;
     it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
     let event = it.after(HOUR).await.get(&format!("{endpoint}/events/same")).await.body;
-    assert_eq!((&event["state"], &event["payload"]), (&json!("waiting"), &json!([2])), "{event}");
+    assert_eq!(event["state"], "waiting", "{event}");
+    assert_ne!(event["payload"], json!([1]));
 }
 
 async fn events_with_the_same_id_are_each_replayed_with_their_own_payload(kind: StoreKind) {

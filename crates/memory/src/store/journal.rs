@@ -36,6 +36,15 @@ impl JournalStore for MemoryStore {
         Ok(true)
     }
 
+    async fn add_gap_since(&self, since_ms: u64) -> Result<()> {
+        let mut state = self.lock();
+        let gap = Gap { since_ms: since_ms.min(state.now_ms), until_ms: state.now_ms, records: 0 };
+        for partition in (0..state.partitions).map(Partition) {
+            state.journal(partition).add_gap(gap, None);
+        }
+        Ok(())
+    }
+
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
         let mut state = self.lock();
         let now_ms = state.now_ms;

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::ops::Range;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::quota::ErrorWindow;
@@ -345,6 +346,16 @@ impl QueryStore for MemoryStore {
             Some((Some(_), located)) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
             located => Ok(located.and_then(|(seq, _)| seq)),
         }
+    }
+
+    async fn waiting_seq_within(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        _time_max: Duration,
+    ) -> Result<Lookup<u64>> {
+        Ok(self.waiting_seq(workspace, endpoint, event).await?.map_or(Lookup::Absent, Lookup::Found))
     }
 
     async fn payload(
