@@ -43,3 +43,18 @@ async fn the_archive_begins_and_resumes_when_the_last_process_writes_journals() 
     let gap = second.journal_status(&[partition_of("w")]).await.remove(0).unwrap().last_gap.unwrap();
     assert_eq!((gap.since_ms, gap.until_ms), (began_ms, resumed_ms));
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_process_that_learns_late_of_an_old_archive_leaves_its_beginning_alone() {
+    let stalled = StoreFixture::open(&open_redis).await;
+    let began_ms = stalled.now_ms();
+    let other = turn_on(&stalled).await;
+    stalled.advance(MINUTE);
+    for store in [&other as &dyn MembershipStore, &*stalled.store, &other] {
+        store.heartbeat(None).await.unwrap();
+    }
+    assert_eq!(other.archive_since_ms(), Some(began_ms));
+    let gap = other.journal_status(&[partition_of("w")]).await.remove(0).unwrap().last_gap.unwrap();
+    assert!(gap.since_ms > began_ms && gap.until_ms == stalled.now_ms(), "{gap:?}");
+}

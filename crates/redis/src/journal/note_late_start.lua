@@ -1,12 +1,12 @@
--- Records that a process has not written journals until now, although the archive is on.
+-- Records that a process has not written journals until now, although the archive is on. A process that can work sends
+-- heartbeats, so it is late by `late_ms_max` at most.
 --
--- An archive that has just begun begins later. If it has earlier history, this returns the beginning of the caller's gap.
+-- An archive that has begun within that time begins now. For an older one, this returns the beginning of the caller's gap.
 --
 --@flags allow-oom
 --@include time
-local fields = redis.call('HMGET', args.meta, 'archive_since_ms', 'archive_on_ms')
-local since_ms, on_ms = tonumber(fields[1]), tonumber(fields[2])
+local since_ms = tonumber(redis.call('HGET', args.meta, 'archive_since_ms'))
 if not since_ms then return false end
-if on_ms and since_ms < on_ms then return decimal(on_ms) end
+if since_ms <= now - args.late_ms_max then return decimal(now - args.late_ms_max) end
 redis.call('HSET', args.meta, 'archive_since_ms', decimal(math.max(since_ms, now)))
 return false

@@ -15,6 +15,9 @@ use crate::RedisStore;
 use crate::reply::{array_of, number};
 use crate::scripts::arguments::Key;
 
+/// For how long a process can work without a heartbeat that tells it of the archive.
+const LATE_MS_MAX: u64 = 5_000;
+
 /// A time in which the archive was off, in Unix milliseconds.
 #[derive(Clone, Copy)]
 pub(super) struct Pause {
@@ -48,7 +51,7 @@ impl RedisStore {
         if !self.registration.is_late_for_archive.load(Ordering::Relaxed) {
             return Ok(());
         }
-        let call = self.call(&NoteLateStart { meta: Key(self.keys.meta()) });
+        let call = self.call(&NoteLateStart { meta: Key(self.keys.meta()), late_ms_max: LATE_MS_MAX });
         if let Some(since_ms) = self.connections.run(&call).await? {
             self.add_gap_to_all(since_ms, None).await?;
         }

@@ -9,7 +9,6 @@
 //! | `migration_run` | the number of the last run of `migrate`; see `migrate::writer` |
 //! | `archive_since_ms`, `archive_seen_ms` | the first and the last heartbeat of processes with an archive, while one is alive |
 //! | `archive_began_ms`, `archive_paused_ms` | the period in which the archive was on, until it resumes or is replaced |
-//! | `archive_on_ms` | when the archive was last turned on. After a pause, `archive_since_ms` is earlier. |
 //! | `archive_known_ms` | when all processes knew that the archive is on, if that is later than `archive_since_ms` |
 //! | `archive_state`, `archive_identity` | the fields of `ArchiveLink` |
 //! | `process:<id>` | the record `process`, renewed with each heartbeat |

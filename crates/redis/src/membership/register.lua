@@ -30,9 +30,8 @@ if is_new and args.has_archive ~= (redis.call('HEXISTS', meta, 'archive_since_ms
 end
 if args.has_archive then
   -- Processes that run already begin to write journals at their next heartbeat.
-  if redis.call('HSETNX', meta, 'archive_since_ms', now_text) == 1 then
-    redis.call('HSET', meta, 'archive_on_ms', now_text)
-    if #processes > 1 then redis.call('HSET', meta, 'archive_known_ms', decimal(now + TIME_TO_NOTICE_MS)) end
+  if redis.call('HSETNX', meta, 'archive_since_ms', now_text) == 1 and #processes > 1 then
+    redis.call('HSET', meta, 'archive_known_ms', decimal(now + TIME_TO_NOTICE_MS))
   end
   redis.call('HSET', meta, 'archive_seen_ms', now_text)
 elseif math.abs(now - (redis.call('HGET', meta, 'archive_seen_ms') or now)) >= timeout_ms then
@@ -40,7 +39,7 @@ elseif math.abs(now - (redis.call('HGET', meta, 'archive_seen_ms') or now)) >= t
   redis.call('HSETNX', meta, 'archive_began_ms', redis.call('HGET', meta, 'archive_since_ms') or now_text)
   -- The pause counts from the last heartbeat, because a failover may have undone an earlier beginning of it.
   redis.call('HSETNX', meta, 'archive_paused_ms', redis.call('HGET', meta, 'archive_seen_ms'))
-  redis.call('HDEL', meta, 'archive_since_ms', 'archive_seen_ms', 'archive_on_ms')
+  redis.call('HDEL', meta, 'archive_since_ms', 'archive_seen_ms')
 end
 local format = redis.call('HMGET', meta, 'schema', 'partitions', 'raising_from', 'old_keys', 'archive_since_ms')
 return registration_reply{format = format, processes = processes}
