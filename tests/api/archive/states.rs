@@ -140,6 +140,15 @@ async fn an_event_that_arrived_during_a_gap_does_not_get_the_state_of_an_earlier
     let event = it.after(HOUR).await.get(&format!("{endpoint}/events/same")).await.body;
     assert_eq!(event["state"], "waiting", "{event}");
     assert_ne!(event["payload"], json!([1]));
+
+    let endpoint = it.endpoint().await;
+    it.append_body(&endpoint, "other", "[1]").await;
+    it.deliver(&endpoint).await;
+    it.after(DAY).await.append_body(&endpoint, "other", "[2]").await;
+    discard(&it, &endpoint).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    let event = it.after(HOUR).await.get(&format!("{endpoint}/events/other")).await.body;
+    assert_eq!((&event["state"], &event["payload"]), (&json!("dropped"), &json!([2])), "{event}");
 }
 
 async fn events_with_the_same_id_are_each_replayed_with_their_own_payload(kind: StoreKind) {

@@ -147,13 +147,6 @@ pub(crate) struct StoredRows {
     pub missing_until_ms: Option<u64>,
 }
 
-/// Whether the store has a later event with the id of the archive's, which arrived during a gap.
-fn has_later_event(archived: &ArchivedEvent, rows: &[Attempt], located: Option<&LocatedEvent>) -> bool {
-    let Some(archived_seq) = archived.seq else { return false };
-    let was_attempted = rows.iter().any(|attempt| !attempt.row.resend && attempt.seq > archived_seq);
-    was_attempted || located.is_some_and(|it| !it.event.resend && it.event.at_ms > archived.received_ms)
-}
-
 impl Service {
     /// Returns what is recorded about the latest event with an id. `None` if that is nothing.
     pub async fn event_record(
@@ -186,7 +179,9 @@ impl Service {
         } else {
             self.stored_rows(workspace, endpoint, |attempt| attempt.row.event_id == *id).await?
         };
-        if !has_all_attempts && has_later_event(&archived, &log.rows, located.as_ref()) {
+        if !has_all_attempts
+            && self.has_later_event(workspace, endpoint, &archived, &log.rows, located.as_ref()).await?
+        {
             archived = ArchivedEvent { seq: None, state: None, event_type: None, event: None, ..archived };
         }
         let stored_rows = log.rows.len();
@@ -229,8 +224,34 @@ impl Service {
         Ok(Some(EventRecord { event_type, state, located, attempts: stored.attempts, is_incomplete, gaps }))
     }
 
+    /// Whether the store has a later event with the id of the archive's, which arrived during a gap.
+    async fn has_later_event(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        archived: &ArchivedEvent,
+        rows: &[Attempt],
+        located: Option<&LocatedEvent>,
+    ) -> Result<bool, Problem> {
+        let Some(archived_seq) = archived.seq else { return Ok(false) };
+        if rows.iter().any(|attempt| !attempt.row.resend && attempt.seq > archived_seq) {
+            return Ok(true);
+        }
+        let Some(LocatedEvent { event, .. }) = located else { return Ok(false) };
+        if !event.resend && event.at_ms > archived.received_ms {
+            return Ok(true);
+        }
+        // The payload of the earlier event hides one in the dropped list.
+        let listed = self.store.dropped_event(workspace, endpoint, &event.id).await?;
+        Ok(listed.is_some_and(|listed| !listed.event.resend && listed.seq > archived_seq))
+    }
+
     /// Whether the archive has been complete since an event arrived. The store's log, which has no index, is then not read.
-    async fn has_all_attempts(&self, workspace: &WorkspaceId, archived: &ArchivedEvent) -> Result<bool, Problem> {
+    pub(super) async fn has_all_attempts(
+        &self,
+        workspace: &WorkspaceId,
+        archived: &ArchivedEvent,
+    ) -> Result<bool, Problem> {
         let ArchivedEvent { event: Some(event), state: Some(_), is_incomplete: false, .. } = archived else {
             return Ok(false);
         };

@@ -329,6 +329,13 @@ impl Service {
         let (Some(archive), Some(journal)) = (self.archive(), self.store.journal()) else { return Ok(false) };
         for _ in 0..READS_PER_RESEND_MAX {
             let archived = archive.event(workspace, endpoint, id).await?;
+            // After a gap, the event that people see can be a later one with the id, whose payload is gone.
+            if archived.event.is_some()
+                && !self.has_all_attempts(workspace, &archived).await?
+                && self.event_record(workspace, endpoint, id).await?.is_none_or(|record| record.located.is_none())
+            {
+                return Ok(false);
+            }
             let Some(event) = archived.event else { return Ok(false) };
             let request = ArchivedResend { events: vec![event], erased_ms: archived.erased_ms, replay: None };
             if journal.resend_archived(workspace, endpoint, &request).await?.is_some() {
