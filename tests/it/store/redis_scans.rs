@@ -302,6 +302,26 @@ async fn a_few_large_events_count_for_a_borrower_even_if_redis_does_not_tell_its
     fixture.server().cli(&["ACL", "SETUSER", "default", "-memory"]).await;
     let borrower = fixture.store.borrowers(&[partition_of("w")]).await.unwrap().remove(0);
     assert!((6_000_000..11_000_000).contains(&borrower.memory), "{borrower:?}");
+
+    fixture.server().cli(&["DEL", &key("queue:w/ep_a.1.0")]).await;
+    assert_eq!(
+        fixture.store.borrowers(&[partition_of("w")]).await.unwrap().len(),
+        1,
+        "a damaged lane hides no borrower"
+    );
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_dropped_list_of_a_borrower_is_measured_apart_from_its_waiting_events() {
+    let mut policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), ..Policy::default() };
+    policy.limits.backlog_bytes = 1_000_000;
+    let fixture = large_events_in_front(policy, 40).await;
+    fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.unwrap();
+    let compressible = Append { body: vec![b'1'; 5_000].into(), ..fixture.event("w", "new", None).await };
+    fixture.append(&[compressible]).await;
+    let borrower = fixture.store.borrowers(&[partition_of("w")]).await.unwrap().remove(0);
+    assert!((6_000_000..11_000_000).contains(&borrower.memory), "{borrower:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -37,20 +37,28 @@ pub enum Lent {
     Remaining,
 }
 
+#[derive(Default)]
+struct Measured {
+    /// When the pause after it ends, in monotonic time.
+    pause_until: Duration,
+    /// Whether memory had to be freed. If not, the first look that has to free some does not wait.
+    was_needed: bool,
+}
+
 pub struct Lender {
     components: Components,
     members: Arc<Members>,
     waker: Waker,
-    /// When the borrowers of each node may be measured again, by its first partition and in monotonic time. The lock is held
-    /// while memory is taken back, because two loops do that, and both would evict for the same shortage.
-    measure_at: tokio::sync::Mutex<BTreeMap<Partition, Duration>>,
+    /// The last measurement of each node, by its first partition. The lock is held while memory is taken back, because two
+    /// loops do that, and both would evict for the same shortage.
+    measured: tokio::sync::Mutex<BTreeMap<Partition, Measured>>,
     /// Until when borrowers whose eviction was refused are left out, in monotonic time.
     refused_until: Mutex<BTreeMap<(WorkspaceId, EndpointId), Duration>>,
 }
 
 impl Lender {
     pub fn new(components: Components, members: Arc<Members>, waker: Waker) -> Self {
-        Self { components, members, waker, measure_at: Default::default(), refused_until: Mutex::default() }
+        Self { components, members, waker, measured: Default::default(), refused_until: Mutex::default() }
     }
 
     /// The borrowers of a node whose events can be evicted.
@@ -72,15 +80,16 @@ impl Lender {
 
     /// Frees up to this much borrowed memory on a node.
     pub async fn take_back(&self, node: &NodeMemory, memory: u64) -> Result<Lent> {
-        let mut measure_at = self.measure_at.lock().await;
-        let measure_at = measure_at.entry(node.first_partition()).or_default();
-        if self.components.clock.monotonic() < *measure_at && critical_bytes(node.usage) == 0 {
+        let mut measured = self.measured.lock().await;
+        let last = measured.entry(node.first_partition()).or_default();
+        let is_paused = self.components.clock.monotonic() < last.pause_until && (last.was_needed || memory == 0);
+        if is_paused && critical_bytes(node.usage) == 0 {
             return Ok(Lent::Remaining);
         }
         let borrowers = self.borrowers(node).await?;
-        let pauses =
-            u32::try_from(borrowers.len()).unwrap_or(u32::MAX).saturating_mul(if self.acts_for(node) { 1 } else { 5 });
-        *measure_at = self.components.clock.monotonic() + PAUSE_MAX.min(PAUSE_PER_BORROWER * pauses);
+        let pause_each = if self.acts_for(node) { PAUSE_PER_BORROWER } else { 5 * PAUSE_PER_BORROWER };
+        let pause = PAUSE_MAX.min(pause_each * u32::try_from(borrowers.len()).unwrap_or(u32::MAX));
+        *last = Measured { pause_until: self.components.clock.monotonic() + pause, was_needed: memory > 0 };
         if borrowers.is_empty() {
             return Ok(Lent::Nothing);
         }

@@ -10,10 +10,9 @@ local SAMPLES, SAMPLED_BYTES_MAX = 16, 1048576
 -- What a list needs for an event, besides its metadata and body.
 local ELEMENTS_BYTES = 30
 local endpoint = endpoints[1]
-local events, bytes = sum_backlog(endpoint.lanes)
 
--- Returns the metadata and the stored body of the waiting event at this index of all lanes together.
-local function event_at(index)
+-- Returns the metadata of the waiting event at this index of all lanes together, and the length of its own stored body.
+local function waiting_at(index)
   for _, lane in ipairs(endpoint.lanes) do
     local count = lane.waiting_events
     if index < count then
@@ -21,34 +20,44 @@ local function event_at(index)
       local position = math.floor(index * depth / count)
       if 2 * position >= depth then position = position + count - depth end
       local first = 2 * (lane.kept_events + position)
-      return call('LRANGE', lane.queue, decimal(first), decimal(first + 1))
+      local elements = call('LRANGE', lane.queue, decimal(first), decimal(first + 1))
+      return elements[1], #(elements[2] or '')
     end
     index = index - count
   end
 end
 
--- Returns the memory for each published byte, and for each event besides that.
+-- The same for the dropped list.
+local function dropped_at(index)
+  local id = call('ZRANGE', endpoint.dropped_by_number, index, index)[1]
+  local entry = id and call('HGET', endpoint.dropped, id)
+  if entry then return metadata_of_dropped(entry), call('HSTRLEN', endpoint.dropped_bodies, id) end
+end
+
+-- Returns the memory of events with this published size in total.
 --
--- The published sizes are exact, so samples only have to show what compression and sharing save. Sampling the sizes
--- themselves would be wrong by any factor if a few events are large.
-local function sample_costs()
+-- That size is exact, so samples only have to show what compression and sharing save. Sampling the sizes themselves
+-- would be wrong by any factor if a few events are large.
+local function memory_of_events(events, bytes, event_at)
+  if events == 0 then return 0 end
   local partition, average = endpoint.workspace.partition, math.max(1, bytes / events)
-  local samples, read, weights, ratios, shares, overheads = 0, 0, 0, 0, 0, 0
-  while samples < SAMPLES and read < SAMPLED_BYTES_MAX do
-    local elements = event_at(math.floor(events * (samples + 0.5) / SAMPLES))
-    local event, stored, uses = read_metadata(elements[1]), #elements[2], 1
-    samples, read, overheads = samples + 1, read + stored, overheads + #elements[1] + ELEMENTS_BYTES
-    if event.body_id ~= NO_SHARED_BODY then
-      uses = math.max(1, tonumber(call('HGET', partition.body_uses, event.body_id)) or 1)
-      stored, overheads = call('HSTRLEN', partition.bodies, event.body_id), overheads + ENTRY_BYTES / uses
+  local samples, read, weights, ratios, overheads = 0, 0, 0, 0, 0
+  for sample = 1, SAMPLES do
+    local metadata, stored = event_at(math.floor(events * (sample - 0.5) / SAMPLES))
+    -- A damaged list lacks events.
+    if metadata then
+      local event = read_metadata(metadata)
+      samples, read, overheads = samples + 1, read + stored, overheads + #metadata + ELEMENTS_BYTES
+      if event.body_id ~= NO_SHARED_BODY then stored = shared_bytes(endpoint, metadata) end
+      local weight = math.min(event.bytes, average)
+      weights, ratios = weights + weight, ratios + weight * stored / math.max(1, event.bytes)
     end
-    local weight = math.min(event.bytes, average)
-    weights, shares = weights + weight, shares + 1 / uses
-    ratios = ratios + weight * stored / uses / math.max(1, event.bytes)
+    if read >= SAMPLED_BYTES_MAX then break end
   end
-  -- If the samples are much smaller than the average, they have missed the large events. Those count as uncompressed.
+  samples = math.max(1, samples)
+  -- Samples that are much smaller than the average have missed the large events. Those count with their published size.
   local missed = math.max(0, 1 - 2 * weights / samples / average)
-  return (1 - missed) * ratios / math.max(1, weights) + missed * shares / samples, overheads / samples
+  return bytes * (missed + (1 - missed) * ratios / math.max(1, weights)) + events * overheads / samples
 end
 
 if not exceeds_plain_limits(endpoint) then
@@ -56,12 +65,8 @@ if not exceeds_plain_limits(endpoint) then
   call('SREM', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
   return borrower_reply{}
 end
+local events, bytes = sum_backlog(endpoint.lanes)
 local dropped = dropped_list(endpoint)
-local memory
-if events == 0 then
-  memory = dropped_bytes(endpoint, SAMPLES_FOR_EVICTION)
-else
-  local per_byte, per_event = sample_costs()
-  memory = per_byte * (bytes + dropped.bytes) + per_event * (events + dropped.events) + 3 * ENTRY_BYTES * dropped.events
-end
+local memory = memory_of_events(events, bytes, waiting_at) + memory_of_events(dropped.events, dropped.bytes, dropped_at)
+  + 3 * ENTRY_BYTES * dropped.events
 return borrower_reply{events = events, waiting_bytes = bytes, dropped_bytes = dropped.bytes, memory = memory}
