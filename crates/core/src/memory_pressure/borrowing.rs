@@ -64,22 +64,38 @@ pub fn urgent_memory(node: &NodeMemory) -> u64 {
 
 /// Divides memory that has to be freed among borrowers. Returns the bytes of bodies that each one loses.
 ///
-/// The workspace with the most memory loses until it is level with the next. Its endpoints are levelled by their bytes, which
-/// are exact: a body that they share is freed only when all have lost it.
+/// The borrowed bytes, which are exact, decide who loses. The estimates of their memory only decide how much that is.
+///
+/// Rejected: choosing by memory. It depends on compression and shared bodies, and a few unusual events make any sample of
+/// it wrong. Another workspace would pay for that.
 pub fn losses(borrowers: &[Borrower], memory: u64) -> Vec<(&Borrower, u64)> {
+    let freed_by =
+        |bytes| level(borrowers, bytes).into_iter().map(|(it, loss)| scale(it.memory, loss, it.bytes)).sum::<u64>();
+    // This searches for the fewest bytes that free enough.
+    let mut low = 0;
+    let mut high = borrowers.iter().map(|it| it.bytes).sum::<u64>();
+    while low < high {
+        let middle = low.midpoint(high);
+        if freed_by(middle) >= memory {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    level(borrowers, high)
+}
+
+/// Takes bytes from the workspace that has borrowed most, until it is level with the next. Its endpoints are levelled too,
+/// because a body that they share is freed only when all have lost it.
+fn level(borrowers: &[Borrower], bytes: u64) -> Vec<(&Borrower, u64)> {
     let mut workspaces = BTreeMap::<&WorkspaceId, (Vec<(&Borrower, u64)>, u64)>::new();
     for borrower in borrowers {
         let (endpoints, total) = workspaces.entry(&borrower.workspace).or_default();
         endpoints.push((borrower, borrower.bytes));
-        *total += borrower.memory;
+        *total += borrower.bytes;
     }
-    let mut losses = Vec::new();
-    for (endpoints, loss) in lower_largest(workspaces.into_values().collect(), memory) {
-        let bytes: u64 = endpoints.iter().map(|(it, _)| it.bytes).sum();
-        let total: u64 = endpoints.iter().map(|(it, _)| it.memory).sum();
-        losses.extend(lower_largest(endpoints, scale(bytes, loss, total)));
-    }
-    losses
+    let losses = lower_largest(workspaces.into_values().collect(), bytes);
+    losses.into_iter().flat_map(|(endpoints, loss)| lower_largest(endpoints, loss)).collect()
 }
 
 #[cfg(test)]
@@ -91,17 +107,20 @@ mod tests {
     #[test]
     fn the_workspace_that_has_borrowed_most_loses_first_and_its_equal_backlogs_lose_the_same() {
         let borrowers =
-            [("a", "ep_1", 50), ("a", "ep_2", 30), ("b", "ep_3", 60)].map(|(workspace, endpoint, memory)| Borrower {
-                workspace: WorkspaceId::trusted(workspace),
-                endpoint: EndpointId::trusted(endpoint),
-                bytes: 120,
-                memory,
+            [("a", "ep_1", 120), ("a", "ep_2", 120), ("b", "ep_3", 1_200)].map(|(workspace, endpoint, memory)| {
+                Borrower {
+                    workspace: WorkspaceId::trusted(workspace),
+                    endpoint: EndpointId::trusted(endpoint),
+                    bytes: 120,
+                    memory,
+                }
             });
         let lost = |memory| {
             let losses = losses(&borrowers, memory).into_iter().map(|(it, loss)| format!("{}={loss}", it.endpoint));
             losses.collect::<Vec<_>>().join(" ")
         };
-        assert_eq!([0, 20, 60].map(lost), ["", "ep_1=30 ep_2=30", "ep_1=60 ep_2=60 ep_3=40"]);
+        assert_eq!([0, 60, 340].map(lost), ["", "ep_1=30 ep_2=30", "ep_1=70 ep_2=70 ep_3=20"]);
+        assert_eq!(lost(u64::MAX), "ep_1=120 ep_2=120 ep_3=120");
     }
 
     #[test]

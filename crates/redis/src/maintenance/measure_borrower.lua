@@ -41,7 +41,7 @@ end
 local function memory_of_events(events, bytes, event_at)
   if events == 0 then return 0 end
   local partition, average = endpoint.workspace.partition, math.max(1, bytes / events)
-  local samples, read, weights, ratios, overheads = 0, 0, 0, 0, 0
+  local samples, read, published, weights, ratios, overheads = 0, 0, 0, 0, 0, 0
   for sample = 1, SAMPLES do
     local metadata, stored = event_at(math.floor(events * (sample - 0.5) / SAMPLES))
     -- A damaged list lacks events.
@@ -50,13 +50,14 @@ local function memory_of_events(events, bytes, event_at)
       samples, read, overheads = samples + 1, read + stored, overheads + #metadata + ELEMENTS_BYTES
       if event.body_id ~= NO_SHARED_BODY then stored = shared_bytes(endpoint, metadata) end
       local weight = math.min(event.bytes, average)
-      weights, ratios = weights + weight, ratios + weight * stored / math.max(1, event.bytes)
+      published, weights, ratios = published + event.bytes, weights + weight, ratios + weight * stored / math.max(1, event.bytes)
     end
     if read >= SAMPLED_BYTES_MAX then break end
   end
   samples = math.max(1, samples)
-  -- Samples that are much smaller than the average have missed the large events. Those count with their published size.
-  local missed = math.max(0, 1 - 2 * weights / samples / average)
+  -- Samples that are smaller than the average have missed large events. Those count with their published size, because
+  -- a low estimate would evict more than is needed.
+  local missed = math.max(0, 1 - published / samples / average)
   return bytes * (missed + (1 - missed) * ratios / math.max(1, weights)) + events * overheads / samples
 end
 
