@@ -29,6 +29,7 @@ async fn the_archive_begins_and_resumes_when_the_last_process_writes_journals() 
         without_archive.store.heartbeat(None).await.unwrap();
         without_archive.now_ms()
     };
+    notice_after(SECOND).await;
     let first = turn_on(&without_archive).await;
     let began_ms = notice_after(SECOND).await;
     first.heartbeat(None).await.unwrap();
@@ -48,6 +49,7 @@ async fn the_archive_begins_and_resumes_when_the_last_process_writes_journals() 
 #[tokio::test]
 async fn a_process_that_learns_late_of_an_old_archive_leaves_its_beginning_alone() {
     let stalled = StoreFixture::open(&open_redis).await;
+    stalled.store.heartbeat(None).await.unwrap();
     let began_ms = stalled.now_ms();
     let other = turn_on(&stalled).await;
     stalled.advance(MINUTE);
@@ -56,5 +58,5 @@ async fn a_process_that_learns_late_of_an_old_archive_leaves_its_beginning_alone
     }
     assert_eq!(other.archive_since_ms(), Some(began_ms));
     let gap = other.journal_status(&[partition_of("w")]).await.remove(0).unwrap().last_gap.unwrap();
-    assert!(gap.since_ms > began_ms && gap.until_ms == stalled.now_ms(), "{gap:?}");
+    assert_eq!((gap.since_ms, gap.until_ms), (began_ms, stalled.now_ms()));
 }

@@ -15,9 +15,6 @@ use crate::RedisStore;
 use crate::reply::{array_of, number};
 use crate::scripts::arguments::Key;
 
-/// For how long a process can work without a heartbeat that tells it of the archive.
-const LATE_MS_MAX: u64 = 5_000;
-
 /// A time in which the archive was off, in Unix milliseconds.
 #[derive(Clone, Copy)]
 pub(super) struct Pause {
@@ -48,14 +45,15 @@ impl RedisStore {
     /// A process without the archive's URL learns only from a heartbeat that it has to write journals. This records that
     /// the archive lacks what it has done until then.
     pub(crate) async fn record_late_start(&self) -> Result<()> {
-        if !self.registration.is_late_for_archive.load(Ordering::Relaxed) {
+        let late_since_ms = self.registration.late_since_ms.load(Ordering::Relaxed);
+        if late_since_ms == 0 {
             return Ok(());
         }
-        let call = self.call(&NoteLateStart { meta: Key(self.keys.meta()), late_ms_max: LATE_MS_MAX });
+        let call = self.call(&NoteLateStart { meta: Key(self.keys.meta()), late_since_ms });
         if let Some(since_ms) = self.connections.run(&call).await? {
             self.add_gap_to_all(since_ms, None).await?;
         }
-        self.registration.is_late_for_archive.store(false, Ordering::Relaxed);
+        self.registration.late_since_ms.store(0, Ordering::Relaxed);
         Ok(())
     }
 

@@ -30,7 +30,7 @@ declare_scripts! {
 
     NoteLateStart = "note_late_start" {
         meta: Key,
-        late_ms_max: u64,
+        late_since_ms: u64,
     } -> Option<u64>;
 
     ReadStatus = "journal_status" {

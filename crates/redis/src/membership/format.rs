@@ -13,7 +13,7 @@
 //! | `archive_state`, `archive_identity` | the fields of `ArchiveLink` |
 //! | `process:<id>` | the record `process`, renewed with each heartbeat |
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
@@ -185,8 +185,10 @@ pub(crate) struct Registration {
     census: watch::Sender<Option<Census>>,
     /// Whether it has said that it lacks the archive of other processes.
     is_warned: Arc<AtomicBool>,
-    /// Whether it has begun to write journals later than other processes, and has yet to record that.
-    pub is_late_for_archive: Arc<AtomicBool>,
+    /// The store's time of its last heartbeat, or 0.
+    seen_ms: Arc<AtomicU64>,
+    /// Its last heartbeat before it learned that the archive is on, until it has recorded that. Otherwise 0.
+    pub late_since_ms: Arc<AtomicU64>,
 }
 
 impl Registration {
@@ -201,7 +203,8 @@ impl Registration {
             known: watch::Sender::new(stored),
             census: watch::Sender::new(None),
             is_warned: Arc::default(),
-            is_late_for_archive: Arc::default(),
+            seen_ms: Arc::default(),
+            late_since_ms: Arc::default(),
         }
     }
 
@@ -238,7 +241,8 @@ impl RedisStore {
 
     /// Renews the registration of this process, and reads the format. `member` is its name as a deliverer.
     pub(crate) async fn register(&self, connection: &mut Connection, member: Option<&str>) -> Result<()> {
-        let Registration { field, name, working, known, census, is_warned, is_late_for_archive } = &self.registration;
+        let Registration { field, name, working, known, census, is_warned, seen_ms, late_since_ms } =
+            &self.registration;
         let working = working.get().map(|working| census::working_text(working()));
         let process = ProcessText {
             seen_ms: 0,
@@ -257,15 +261,16 @@ impl RedisStore {
             partitions: Digits(self.partitions.into()),
             has_archive: self.policy.archive.is_some() && self.is_archiving(),
         });
-        let RegistrationReply { format, processes } = call.run(connection).await?;
+        let RegistrationReply { now_ms, format, processes } = call.run(connection).await?;
         let Some(stored) = StoredFormat::decode(format)? else { return Ok(()) };
         let counted = census::count(processes.iter().filter_map(|text| ProcessText::parse(text)), stored.format());
         census.send_replace(Some(counted));
         self.telemetry.emit(&TelemetryEvent::Census { census: counted });
         let before = known.send_replace(stored);
         let lacks_archive = self.policy.archive.is_none() && stored.archive_since_ms.is_some();
+        let previous_ms = seen_ms.swap(now_ms, Ordering::Relaxed);
         if lacks_archive && before.archive_since_ms.is_none() {
-            is_late_for_archive.store(true, Ordering::Relaxed);
+            late_since_ms.store(previous_ms, Ordering::Relaxed);
         }
         let was_warned = is_warned.swap(lacks_archive, Ordering::Relaxed);
         if lacks_archive && !was_warned {

@@ -42,4 +42,4 @@ elseif math.abs(now - (redis.call('HGET', meta, 'archive_seen_ms') or now)) >= t
   redis.call('HDEL', meta, 'archive_since_ms', 'archive_seen_ms')
 end
 local format = redis.call('HMGET', meta, 'schema', 'partitions', 'raising_from', 'old_keys', 'archive_since_ms')
-return registration_reply{format = format, processes = processes}
+return registration_reply{now_ms = now_text, format = format, processes = processes}

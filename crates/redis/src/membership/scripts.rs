@@ -31,6 +31,7 @@ declare_scripts! {
 
 replies! {
     struct RegistrationReply {
+        now_ms: u64,
         /// What `HMGET` returns for the fields of `StoredFormat`.
         format: Value,
         /// The records of the live processes.
