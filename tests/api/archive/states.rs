@@ -19,6 +19,7 @@ promises! {
     a_restored_event_waits_again,
     a_drop_before_a_gap_is_unknown_and_can_still_be_replayed,
     an_event_that_arrived_during_a_gap_does_not_get_the_state_of_an_earlier_one_with_its_id,
+    a_resend_sends_the_latest_event_with_an_id_although_only_an_earlier_one_is_in_the_store,
     events_with_the_same_id_are_each_replayed_with_their_own_payload,
     a_replay_leaves_another_event_with_the_same_id_in_the_dropped_list,
     a_missed_event_has_the_state_of_its_copies,
@@ -149,6 +150,18 @@ async fn an_event_that_arrived_during_a_gap_does_not_get_the_state_of_an_earlier
     it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
     let event = it.after(HOUR).await.get(&format!("{endpoint}/events/other")).await.body;
     assert_eq!((&event["state"], &event["payload"]), (&json!("dropped"), &json!([2])), "{event}");
+}
+
+async fn a_resend_sends_the_latest_event_with_an_id_although_only_an_earlier_one_is_in_the_store(kind: StoreKind) {
+    let it = Archived::with_limits(kind, Limits { log_payloads: 1, ..Limits::default() }).await;
+    let endpoint = it.endpoint().await;
+    it.append_body(&endpoint, "same", "[1]").await;
+    discard(&it, &endpoint).await;
+    it.after(DAY).await.append_body(&endpoint, "same", "[2]").await;
+    it.deliver(&endpoint).await;
+    it.deliver_new(&endpoint, names("later", 0..9)).await;
+    resend(it.after(HOUR).await, &endpoint, "same").await;
+    assert_eq!(bodies(&it, &endpoint).await, ["[2]"]);
 }
 
 async fn events_with_the_same_id_are_each_replayed_with_their_own_payload(kind: StoreKind) {

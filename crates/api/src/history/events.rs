@@ -288,7 +288,7 @@ impl Service {
         let located = self.store.look_up(workspace, endpoint, id, FRONT).await?.found();
         let Some(LocatedEvent { event: found, place: None }) = located else { return Ok(both) };
         let listed = self.store.dropped_event(workspace, endpoint, id).await?.map(|listed| listed.event);
-        if !found.resend && listed.as_ref().is_none_or(|listed| *listed == found) {
+        if !self.has_archive() && !found.resend && listed.as_ref().is_none_or(|listed| *listed == found) {
             return Ok(both);
         }
         let record = self.event_record(workspace, endpoint, id).await?;
