@@ -49,7 +49,6 @@ async fn the_archive_begins_and_resumes_when_the_last_process_writes_journals() 
 #[tokio::test]
 async fn a_process_that_learns_late_of_an_old_archive_leaves_its_beginning_alone() {
     let stalled = StoreFixture::open(&open_redis).await;
-    stalled.store.heartbeat(None).await.unwrap();
     let began_ms = stalled.now_ms();
     let other = turn_on(&stalled).await;
     stalled.advance(MINUTE);

@@ -270,7 +270,8 @@ impl RedisStore {
         let lacks_archive = self.policy.archive.is_none() && stored.archive_since_ms.is_some();
         let previous_ms = seen_ms.swap(now_ms, Ordering::Relaxed);
         if lacks_archive && before.archive_since_ms.is_none() {
-            late_since_ms.store(previous_ms, Ordering::Relaxed);
+            // Without a previous heartbeat, the gap begins with the archive.
+            late_since_ms.store(previous_ms.max(1), Ordering::Relaxed);
         }
         let was_warned = is_warned.swap(lacks_archive, Ordering::Relaxed);
         if lacks_archive && !was_warned {
