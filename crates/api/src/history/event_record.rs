@@ -201,10 +201,14 @@ impl Service {
         }
         stored.attempts.truncate(ATTEMPTS_MAX);
         // The payload that the store keeps can be that of an earlier event with the id.
-        let archived_payload_ms = archived.event.as_ref().map_or(0, |event| event.at_ms);
+        let archived_event_ms = match &archived.event {
+            Some(event) => event.at_ms,
+            None if archived.seq.is_some() => archived.received_ms,
+            None => 0,
+        };
         stored.located.take_if(|LocatedEvent { event, place }| {
             let is_earlier_copy = matches!(Origin::of(event, false), Origin::CopyOf(seq) if Some(seq) < archived.seq);
-            place.is_none() && (event.at_ms < archived_payload_ms || is_earlier_copy)
+            place.is_none() && (event.at_ms < archived_event_ms || is_earlier_copy)
         });
         let located =
             stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));

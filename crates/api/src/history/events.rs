@@ -5,6 +5,7 @@ pub mod unblock;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue};
@@ -34,6 +35,9 @@ use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
 
 /// How often an event is read from the archive for a resend, if erasures in its workspace come in between.
 const READS_PER_RESEND_MAX: usize = 4;
+
+/// How long the resend of a payload that the store has waits for the archive.
+const ARCHIVE_CHECK_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// An event at an endpoint.
 #[derive(Serialize, ToSchema)]
@@ -288,10 +292,17 @@ impl Service {
         let located = self.store.look_up(workspace, endpoint, id, FRONT).await?.found();
         let Some(LocatedEvent { event: found, place: None }) = located else { return Ok(both) };
         let listed = self.store.dropped_event(workspace, endpoint, id).await?.map(|listed| listed.event);
-        if !self.has_archive() && !found.resend && listed.as_ref().is_none_or(|listed| *listed == found) {
-            return Ok(both);
-        }
-        let record = self.event_record(workspace, endpoint, id).await?;
+        let is_only_in_store = !found.resend && listed.as_ref().is_none_or(|listed| *listed == found);
+        let read = self.event_record(workspace, endpoint, id);
+        let record = match (is_only_in_store, self.has_archive()) {
+            (false, _) => read.await?,
+            (true, false) => return Ok(both),
+            // Only the archive can know a later event with the id, and a resend must work while it is unavailable.
+            (true, true) => match tokio::time::timeout(ARCHIVE_CHECK_TIME_MAX, read).await {
+                Ok(Ok(record)) => record,
+                Ok(Err(_)) | Err(_) => return Ok(both),
+            },
+        };
         let Some(shown) = record.and_then(|record| record.located) else { return Ok(Vec::new()) };
         let mut sources = Vec::new();
         if listed.is_some_and(|listed| listed.body == shown.event.body) {
