@@ -100,11 +100,15 @@ impl Lender {
             return Ok(Lent::Remaining);
         }
         let until = self.components.clock.monotonic() + EVICTION_TIME_MAX;
-        let mut due = losses(&borrowers, memory);
-        while !due.is_empty() && self.components.clock.monotonic() < until {
-            due = self.evict_round(&due, takes_all, used_min).await?;
+        for mut due in largest_first(&borrowers, losses(&borrowers, memory)) {
+            while !due.is_empty() {
+                if self.components.clock.monotonic() >= until {
+                    return Ok(Lent::Remaining);
+                }
+                due = self.evict_round(&due, takes_all, used_min).await?;
+            }
         }
-        Ok(if takes_all && due.is_empty() { Lent::TakenBack } else { Lent::Remaining })
+        Ok(if takes_all { Lent::TakenBack } else { Lent::Remaining })
     }
 
     /// Makes one step for each loss, and returns what is left of them. Half a round would free no shared body.
@@ -167,5 +171,40 @@ impl Lender {
 
     fn refused_until(&self) -> MutexGuard<'_, BTreeMap<(WorkspaceId, EndpointId), Duration>> {
         self.refused_until.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Groups losses so that no workspace begins while one with more than twice its borrowed bytes has yet to lose its part. If the
+/// estimates of memory are low, enough is freed before the smaller ones are reached. `losses` begins with the largest.
+fn largest_first<'a>(borrowers: &[Borrower], losses: Vec<(&'a Borrower, u64)>) -> Vec<Vec<(&'a Borrower, u64)>> {
+    let mut totals = BTreeMap::<&WorkspaceId, u64>::new();
+    for borrower in borrowers {
+        *totals.entry(&borrower.workspace).or_default() += borrower.bytes;
+    }
+    let mut groups: Vec<Vec<(&Borrower, u64)>> = Vec::new();
+    for loss in losses {
+        match groups.last_mut() {
+            Some(group) if totals[&group[0].0.workspace] <= 2 * totals[&loss.0.workspace] => group.push(loss),
+            _ => groups.push(vec![loss]),
+        }
+    }
+    groups
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_workspace_waits_for_those_that_have_borrowed_more_than_twice_as_much() {
+        let borrowers = [("a", 30), ("b", 50), ("b", 50), ("c", 60)].map(|(workspace, bytes)| Borrower {
+            workspace: WorkspaceId::trusted(workspace),
+            endpoint: EndpointId::trusted("ep_1"),
+            bytes,
+            memory: 1,
+        });
+        let groups = largest_first(&borrowers, losses(&borrowers, u64::MAX));
+        let names = groups.iter().map(|group| group.iter().map(|(it, _)| it.workspace.to_string()).collect::<String>());
+        assert_eq!(Vec::from_iter(names), ["bbc", "a"]);
     }
 }
