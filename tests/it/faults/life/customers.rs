@@ -132,6 +132,13 @@ impl Life {
     }
 
     pub async fn toggle_failures(&mut self) {
+        // A failover can lose the record of a delivery. If its repeat failed, Recadero could not know that it has arrived.
+        until("the working receiver has its repeats", TIMEOUT, async || {
+            let endpoint = self.site.get(&self.customers.endpoints[FAILING]).await;
+            let is_failing = self.customers.is_failing.load(Ordering::SeqCst);
+            is_failing || endpoint["status"] != "enabled" || endpoint["backlog"]["events"] == 0
+        })
+        .await;
         let was_failing = self.customers.is_failing.fetch_not(Ordering::SeqCst);
         if !was_failing && self.site.has_preset {
             self.publish().await;
