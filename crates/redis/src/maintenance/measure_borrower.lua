@@ -40,7 +40,7 @@ end
 -- would be wrong by any factor if a few events are large.
 local function memory_of_events(events, bytes, event_at)
   if events == 0 then return 0 end
-  local partition, average = endpoint.workspace.partition, math.max(1, bytes / events)
+  local average = math.max(1, bytes / events)
   local samples, read, published, weights, ratios, overheads = 0, 0, 0, 0, 0, 0
   for sample = 1, SAMPLES do
     local metadata, stored = event_at(math.floor(events * (sample - 0.5) / SAMPLES))
