@@ -84,7 +84,7 @@ pub struct EphemeralText {
 pub struct Operation<'a> {
     pub now_ms: u64,
     pub policy: &'a Policy,
-    pub partitions: u16,
+    partitions: u16,
     outboxes: &'a mut BTreeMap<Partition, Outbox>,
     journals: &'a mut BTreeMap<Partition, Journal>,
     audit_logs: &'a mut BTreeMap<WorkspaceId, AuditLog>,
