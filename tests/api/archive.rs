@@ -18,7 +18,7 @@ use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use serde_json::{Value, json};
 
-use self::fixture::{Archived, DAY, HOUR, ids, names};
+use self::fixture::{Archived, DAY, HOUR, SECOND, ids, names};
 use crate::console::{Browser, link};
 use crate::service::{Service, StoreKind};
 
@@ -30,6 +30,7 @@ promises! {
     merged_files_have_what_their_parts_had_until_the_retention_ends,
     reach_says_from_when_up_to_when_and_what_is_missing,
     without_its_storage_the_log_says_that_it_is_incomplete,
+    a_payload_in_the_store_is_resent_while_the_storage_is_silent,
     the_console_finds_an_event_by_its_id_and_by_its_day,
 }
 
@@ -185,6 +186,22 @@ async fn without_its_storage_the_log_says_that_it_is_incomplete(kind: StoreKind)
     assert_eq!(it.get(&format!("{endpoint}/events/waiting")).await.status, 200);
     it.set_away(false);
     assert_eq!(ids(it.get(&next).await.body["data"].as_array().unwrap()), ["old-2", "old-1", "old-0"]);
+}
+
+async fn a_payload_in_the_store_is_resent_while_the_storage_is_silent(kind: StoreKind) {
+    let mut it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("e", 0..1)).await;
+    it.after(HOUR).await;
+    it.restart().await;
+    it.fall_silent();
+    let path = format!("{endpoint}/events/e-0/resend");
+    // The second time, the store has the payload of a copy.
+    for _ in 0..2 {
+        let resend = tokio::time::timeout(10 * SECOND, it.post(&path, "")).await;
+        assert_eq!(resend.expect("the resend does not wait for the storage").body, json!({"resent": 1}));
+        assert_eq!(it.deliver_all(&endpoint).await, [("e-0".to_owned(), Some(1))]);
+    }
 }
 
 async fn the_console_finds_an_event_by_its_id_and_by_its_day(kind: StoreKind) {

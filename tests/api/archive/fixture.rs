@@ -40,6 +40,7 @@ pub struct Archived {
 #[derive(Default)]
 struct WayToStorage {
     is_away: AtomicBool,
+    is_silent: AtomicBool,
     requests: AtomicUsize,
     bytes: AtomicUsize,
     failures: Mutex<Vec<String>>,
@@ -57,6 +58,9 @@ impl Sink for WayToStorage {
 impl Gate for WayToStorage {
     async fn admits(&self) -> bool {
         self.requests.fetch_add(1, Ordering::SeqCst);
+        if self.is_silent.load(Ordering::SeqCst) {
+            std::future::pending::<()>().await;
+        }
         !self.is_away.load(Ordering::SeqCst)
     }
 
@@ -108,6 +112,11 @@ impl Archived {
 
     pub fn set_away(&self, is_away: bool) {
         self.way.is_away.store(is_away, Ordering::SeqCst);
+    }
+
+    /// From now on, the storage answers no request.
+    pub fn fall_silent(&self) {
+        self.way.is_silent.store(true, Ordering::SeqCst);
     }
 
     /// Does something while the storage has no objects, like a volume that is not mounted.

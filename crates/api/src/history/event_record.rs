@@ -4,7 +4,7 @@
 
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
-use recadero_core::store::archive::ArchivedEvent;
+use recadero_core::store::archive::{Archive, ArchivedEvent};
 use recadero_core::store::event_state::{Fact, FactsOfId, Origin};
 use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::journal::{Gap, as_resent};
@@ -155,13 +155,24 @@ impl Service {
         endpoint: &EndpointId,
         id: &EventId,
     ) -> Result<Option<EventRecord>, Problem> {
+        self.event_record_with(self.archive(), workspace, endpoint, id).await
+    }
+
+    /// The same from the store and this archive, or from the store alone.
+    pub(super) async fn event_record_with(
+        &self,
+        archive: Option<&dyn Archive>,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+    ) -> Result<Option<EventRecord>, Problem> {
         // The queue comes first: an event that leaves it meanwhile is then in the log.
         let (located, stopped) = match self.look_up(workspace, endpoint, id).await? {
             Lookup::Unfinished(progress) => (None, Some(progress)),
             lookup => (lookup.found(), None),
         };
         let mut is_incomplete = stopped.is_some();
-        let mut archived = match self.archive() {
+        let mut archived = match archive {
             None => Default::default(),
             Some(archive) => match archive.event(workspace, endpoint, id).await {
                 Ok(archived) => archived,
@@ -216,7 +227,7 @@ impl Service {
         // A log that has expired as a whole shows no missing rows.
         let log_lacks_until_ms = if stored_rows == 0 { Some(u64::MAX) } else { log.missing_until_ms };
         let mut gaps = Vec::new();
-        if let Some(archive) = self.archive()
+        if let Some(archive) = archive
             && !has_all_attempts
             && let Some(until_ms) = log_lacks_until_ms.filter(|until_ms| *until_ms >= archived.received_ms)
         {

@@ -23,6 +23,7 @@ use recadero_core::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATUR
 use recadero_core::webhook::reconstructed_headers;
 use serde::Serialize;
 use serde_json::value::RawValue;
+use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use self::queue_place::QueuePlaceView;
@@ -293,15 +294,15 @@ impl Service {
         let Some(LocatedEvent { event: found, place: None }) = located else { return Ok(both) };
         let listed = self.store.dropped_event(workspace, endpoint, id).await?.map(|listed| listed.event);
         let is_only_in_store = !found.resend && listed.as_ref().is_none_or(|listed| *listed == found);
-        let read = self.event_record(workspace, endpoint, id);
-        let record = match (is_only_in_store, self.has_archive()) {
-            (false, _) => read.await?,
-            (true, false) => return Ok(both),
-            // Only the archive can know a later event with the id, and a resend must work while it is unavailable.
-            (true, true) => match tokio::time::timeout(ARCHIVE_CHECK_TIME_MAX, read).await {
-                Ok(Ok(record)) => record,
-                Ok(Err(_)) | Err(_) => return Ok(both),
-            },
+        let mut with_archive = None;
+        // Only the archive can know a later event with the id, but a resend must work while it is unavailable.
+        if self.has_archive() {
+            with_archive = timeout(ARCHIVE_CHECK_TIME_MAX, self.event_record(workspace, endpoint, id)).await.ok();
+        }
+        let record = match with_archive {
+            Some(Ok(record)) => record,
+            _ if is_only_in_store => return Ok(both),
+            _ => self.event_record_with(None, workspace, endpoint, id).await?,
         };
         let Some(shown) = record.and_then(|record| record.located) else { return Ok(Vec::new()) };
         let mut sources = Vec::new();
