@@ -32,9 +32,12 @@ pub struct Borrower {
 }
 
 impl Borrower {
-    /// How many bytes of its bodies have to go to free this much memory.
+    /// How many bytes of its bodies one step may evict to free this much memory.
+    ///
+    /// The estimate is an average, but the oldest events go, and those may be neither compressed nor shared. So a step takes no
+    /// more bytes than the memory that is needed.
     pub fn bytes_for(&self, memory: u64) -> u64 {
-        scale(self.bytes, memory, self.memory)
+        scale(self.bytes, memory, self.memory).min(memory)
     }
 }
 
@@ -121,6 +124,14 @@ mod tests {
         };
         assert_eq!([0, 60, 340].map(lost), ["", "ep_1=30 ep_2=30", "ep_1=70 ep_2=70 ep_3=20"]);
         assert_eq!(lost(u64::MAX), "ep_1=120 ep_2=120 ep_3=120");
+    }
+
+    #[test]
+    fn a_step_takes_no_more_bytes_than_the_memory_that_is_needed() {
+        let workspace = WorkspaceId::trusted("a");
+        let compressed = Borrower { workspace, endpoint: EndpointId::trusted("ep_1"), bytes: 800, memory: 100 };
+        assert_eq!(compressed.bytes_for(10), 10);
+        assert_eq!(Borrower { memory: 1_600, ..compressed }.bytes_for(10), 5);
     }
 
     #[test]
