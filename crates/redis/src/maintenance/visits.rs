@@ -204,7 +204,7 @@ impl RedisStore {
                 let (these, later) = endpoints.split_at(endpoints.partition_point(|((of, _), _)| of <= workspace));
                 if !later.is_empty() {
                     Box::pin(self.maintain_endpoints(these, step, omissions)).await?;
-                    return Box::pin(self.maintain_endpoints(later, step, omissions)).await;
+                    return Box::pin(self.maintain_group(later, step, omissions)).await;
                 }
             }
         }
