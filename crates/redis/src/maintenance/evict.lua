@@ -10,6 +10,10 @@
 local endpoint = endpoints[1]
 local may_lose = args.only_borrowed or is_inactive(endpoint) or args.includes_behind and is_behind_or_postponed(endpoint)
 if not may_lose then return trim_reply{} end
+-- If someone has deleted a queue, its events cannot be evicted, and relief would ask for them for ever.
+for _, lane in ipairs(endpoint.lanes) do
+  if not is_complete(lane) then recount(lane) end
+end
 local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
 local gone_before = list.gone
 endpoint.is_evicted = true

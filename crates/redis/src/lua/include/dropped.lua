@@ -31,10 +31,20 @@ local function delete_dropped(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
+-- Forgets an event whose entry something other than Recadero has deleted, so that the list can shrink. Its size is estimated.
+local function forget_dropped(endpoint, id)
+  local list = dropped_list(endpoint)
+  call('HDEL', endpoint.dropped_bodies, id)
+  call('ZREM', endpoint.dropped_by_time, id)
+  if call('ZREM', endpoint.dropped_by_number, id) == 1 and list.events > 0 then
+    resize_dropped_list(endpoint, -1, -math.floor(list.bytes / list.events))
+  end
+end
+
 -- Deletes an event of the dropped list because of a limit.
 local function lose_dropped(endpoint, id, has_expired)
   local text = call('HGET', endpoint.dropped, id)
-  if not text then return end
+  if not text then return forget_dropped(endpoint, id) end
   local entry = read_dropped_event(text)
   delete_dropped(endpoint, id)
   if entry.reason ~= 'discarded' then count_gone(endpoint, read_metadata(entry.metadata), has_expired) end
