@@ -183,6 +183,7 @@ impl RedisStore {
             key: Key(self.keys.partition(partition)),
             journal: self.partition_key(partition, "journal"),
             erasures: self.partition_key(partition, "erasures"),
+            deferred_gaps: self.partition_key(partition, "deferred_gaps"),
         }
     }
 

@@ -5,7 +5,7 @@ use recadero::store::seek::Seek;
 use recadero_core::ids::Partition;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::settings::policy::Policy;
+use recadero_core::settings::policy::{Limits, Policy};
 use recadero_core::store::journal::{ArchiveLink, LinkState};
 
 use super::backends::{PARTITIONS, open_redis};
@@ -125,7 +125,7 @@ async fn searches_and_reports_pass_over_damage_and_say_that_they_are_incomplete(
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_damaged_journal_does_not_keep_the_archive_from_resuming_for_the_others() {
+async fn the_archive_resumes_beside_a_damaged_journal_which_gets_its_gap_once_it_is_repaired() {
     let policy = Policy { archive: Some(Default::default()), ..Policy::default() };
     let fixture = StoreFixture::open_with(&open_redis, policy).await;
     let (journal, paused_ms) = (fixture.store.journal().unwrap(), fixture.now_ms() - 1_000);
@@ -134,11 +134,66 @@ async fn a_damaged_journal_does_not_keep_the_archive_from_resuming_for_the_other
     fixture.server().cli(&["HSET", "t:meta", "archive_since_ms", &fixture.now_ms().to_string()]).await;
     fixture.server().cli(&["HSET", &key("partition"), "journal_gap", "text"]).await;
     let others: Vec<_> = (0..PARTITIONS).map(Partition).filter(|other| *other != partition_of("w")).collect();
-    fixture.server().cli(&["SET", &format!("t:{{p{:04}}}:partition", others[0].0), "text"]).await;
+    let damaged = format!("t:{{p{:04}}}:partition", others[0].0);
+    fixture.server().cli(&["SET", &damaged, "text"]).await;
+    let resumed_ms = fixture.now_ms();
 
     let link = journal.archive_link().await.unwrap();
     assert!(journal.link_archive(link, ArchiveLink { state: LinkState::Linked, ..link }, None).await.unwrap());
     let statuses = journal.journal_status(&[partition_of("w"), others[1], others[2]]).await;
     let gaps = statuses.into_iter().map(|status| status.unwrap().last_gap.unwrap().since_ms);
     assert_eq!(Vec::from_iter(gaps), [1, paused_ms, paused_ms]);
+
+    fixture.advance(HOUR);
+    let gap = async || journal.journal_status(&others[..1]).await.remove(0).unwrap().last_gap;
+    // The operator first deletes the key, and then brings the right hash back.
+    for fields in [["lost", "1 0 0"], ["identity", "1"]] {
+        fixture.server().cli(&["DEL", &damaged]).await;
+        fixture.server().cli(&["HSET", &damaged, fields[0], fields[1]]).await;
+        assert_eq!(gap().await.map(|gap| (gap.since_ms, gap.until_ms)), Some((paused_ms, resumed_ms)));
+    }
+    assert_eq!(fixture.server().cli(&["KEYS", "*:deferred_gaps"]).await, redis::Value::Array(Vec::new()));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_whose_key_was_deleted_stop_counting_as_borrowed() {
+    for (pattern, are_dropped) in [("*:queue:*", false), ("*:dropped:*", true)] {
+        let limits = Limits { backlog_bytes: 30, ..Limits::default() };
+        let policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), limits, ..Policy::default() };
+        let fixture = StoreFixture::open_with(&open_redis, policy).await;
+        fixture.create_endpoint("ep_a", 1).await;
+        for id in 100..120 {
+            fixture.publish(&[&id.to_string()]).await;
+        }
+        fixture.disable("ep_a").await;
+        if are_dropped {
+            fixture.advance(72 * HOUR);
+            fixture.run_maintenance().await;
+        }
+        let keys: Vec<String> = redis::from_redis_value(fixture.server().cli(&["KEYS", pattern]).await).unwrap();
+        assert_eq!(keys.len(), 1, "{keys:?}");
+        fixture.server().cli(&["DEL", &keys[0]]).await;
+
+        let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap();
+        fixture.store.evict_borrowed(&borrowers().await[0], u64::MAX, 0).await.unwrap();
+        assert_eq!(borrowers().await, [], "relief would wait for it for ever ({pattern})");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_full_dropped_list_whose_entries_were_deleted_takes_further_events() {
+    let limits = Limits { backlog_events: 1, dropped_events: 2, ..Limits::default() };
+    let fixture = StoreFixture::open_with(&open_redis, Policy { limits, ..Policy::default() }).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    for id in ["1", "2", "3", "4", "5"] {
+        if id == "4" {
+            assert_eq!(fixture.server().cli(&["DEL", &key("dropped:w/ep_a")]).await, redis::Value::Int(1));
+        }
+        fixture.publish(&[id]).await;
+    }
+    let mut dropped = fixture.dropped_ids("ep_a").await;
+    dropped.sort();
+    assert_eq!(dropped, ["3", "4"]);
 }

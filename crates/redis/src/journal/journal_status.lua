@@ -1,10 +1,12 @@
 -- Reads the state of journals.
 --
 --@flags allow-oom
---@include journal_state
+--@include journal_state pause
 --@constants JOURNAL_TTL_MS POSITIONS_PER_MS
 
 local function status(partition)
+  add_deferred_gaps(partition)
+  load_journal(partition)
   local first = call('LINDEX', partition.journal, 0)
   if first and call('PTTL', partition.journal) < JOURNAL_TTL_MS / 2 then
     call('PEXPIRE', partition.journal, JOURNAL_TTL_MS)
@@ -42,7 +44,7 @@ end
 
 local journals = {}
 for i, partition in ipairs(args.partitions) do
-  local is_ok, result = pcall(function() return status(load_journal(partition)) end)
+  local is_ok, result = pcall(status, partition)
   journals[i] = is_ok and result or tostring(type(result) == 'table' and result.err or result)
 end
 return journals_reply{now_ms = now_text, journals = journals}

@@ -57,11 +57,11 @@ impl RedisStore {
         Ok(())
     }
 
-    /// Adds a gap to every journal, by default until the present. A damaged partition is reported and skipped.
+    /// Adds a gap to every journal, by default until the present. A damaged partition is reported, and gets it later.
     pub(super) async fn add_gap_to_all(&self, since_ms: u64, until_ms: Option<u64>) -> Result<()> {
         let omissions = Omissions::new(&self.telemetry, "archive");
         for partition in (0..self.partitions).map(Partition) {
-            let call = self.call(&NotePause { partition: Key(self.keys.partition(partition)), since_ms, until_ms });
+            let call = self.call(&NotePause { partition: self.journal_keys(partition), since_ms, until_ms });
             omissions.unless_damaged(self.connections.run(&call).await, || StorePart::Partition(partition))?;
         }
         Ok(())

@@ -22,7 +22,7 @@ declare_scripts! {
     } -> bool;
 
     NotePause = "note_pause" {
-        partition: Key,
+        partition: JournalKeys,
         since_ms: u64,
         /// `None` for the present.
         until_ms: Option<u64>,
@@ -107,6 +107,7 @@ arguments! {
         key: Key,
         journal: Key,
         erasures: Key,
+        deferred_gaps: Key,
     }
 
     /// The fields of `ArchiveLink`.

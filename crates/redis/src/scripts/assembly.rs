@@ -74,6 +74,7 @@ includes!(
     "old_rows",
     "outage",
     "outbox",
+    "pause",
     "packed_summary",
     "partial_events",
     "places",
