@@ -10,14 +10,16 @@
 local endpoint = endpoints[1]
 local may_lose = args.only_borrowed or is_inactive(endpoint) or args.includes_behind and is_behind_or_postponed(endpoint)
 if not may_lose then return trim_reply{} end
--- If someone has deleted a queue, its events cannot be evicted, and relief would ask for them for ever.
-for _, lane in ipairs(endpoint.lanes) do
-  if not is_complete(lane) then recount(lane) end
-end
 local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
-local gone_before = list.gone
+local gone_before, bytes_before = list.gone, stored_bytes(endpoint)
 endpoint.is_evicted = true
 local reply = reduce_backlog(endpoint, args.limit, events, stored_bytes(endpoint) - args.bytes, args.only_borrowed)
+if args.bytes > 0 and stored_bytes(endpoint) == bytes_before then
+  -- Relief would wait for events that are not there. Recounting them would be wrong once an operator restores the key.
+  for _, lane in ipairs(endpoint.lanes) do
+    if not is_complete(lane) then error('a queue has other events than its lane counts; restore its key, or enable the endpoint') end
+  end
+end
 if sum_backlog(endpoint.lanes) < events then call('HDEL', endpoint.key, 'readings') end
 if list.gone > gone_before and may_warn(list.eviction_warned_ms) then
   list.eviction_warned_ms = now

@@ -31,14 +31,23 @@ local function delete_dropped(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
--- Forgets an event whose entry something other than Recadero has deleted, so that the list can shrink. Its size is estimated.
-local function forget_dropped(endpoint, id)
+-- Corrects the record of the dropped list after something other than Recadero has deleted entries. Returns whether it did.
+-- The size is estimated.
+local function recount_dropped(endpoint)
   local list = dropped_list(endpoint)
+  local missing = list.events - call('HLEN', endpoint.dropped)
+  if missing <= 0 then return false end
+  list.discarded = math.min(list.discarded, list.events - missing)
+  resize_dropped_list(endpoint, -missing, -math.floor(list.bytes * missing / list.events))
+  return true
+end
+
+-- Removes what is left of such an entry.
+local function forget_dropped(endpoint, id)
   call('HDEL', endpoint.dropped_bodies, id)
+  call('ZREM', endpoint.dropped_by_number, id)
   call('ZREM', endpoint.dropped_by_time, id)
-  if call('ZREM', endpoint.dropped_by_number, id) == 1 and list.events > 0 then
-    resize_dropped_list(endpoint, -1, -math.floor(list.bytes / list.events))
-  end
+  recount_dropped(endpoint)
 end
 
 -- Deletes an event of the dropped list because of a limit.
@@ -52,12 +61,15 @@ end
 
 -- Makes room in the dropped list. The next visit of maintenance reports how often that was needed.
 local function delete_oldest_dropped(endpoint)
-  if not endpoint.is_evicted then
+  if recount_dropped(endpoint) then return end
+  -- If the index was deleted, any entry makes room.
+  local id = call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1] or call('HRANDFIELD', endpoint.dropped)
+  if not endpoint.is_evicted and call('HEXISTS', endpoint.dropped, id) == 1 then
     local list = dropped_list(endpoint)
     list.overflowed = list.overflowed + 1
     request_visit(endpoint)
   end
-  lose_dropped(endpoint, call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1])
+  lose_dropped(endpoint, id)
 end
 
 -- Returns the number that an event had first.

@@ -12,8 +12,8 @@ local function save_dropped_list(endpoint) call('HSET', endpoint.key, 'dropped',
 
 local function resize_dropped_list(endpoint, events, bytes)
   local list = dropped_list(endpoint)
-  list.events = list.events + events
-  -- The size is only an estimate after damage.
+  -- After damage, the record can be lower than what the list has.
+  list.events = math.max(0, list.events + events)
   list.bytes = list.events > 0 and math.max(0, list.bytes + bytes) or 0
   if list.events == 0 then list.unwarned_since_ms = 0 end
   save_dropped_list(endpoint)
