@@ -345,12 +345,12 @@ impl Subject {
                 format!("{located} {}", text(store.waiting_seq(workspace, endpoint, event).await))
             }
             Op::EraseContact(workspace, endpoint, contact) => {
-                {
-                    let waiting = store.waiting_of_contact(workspace, endpoint, *contact).await;
-                    let erased = erase_contact(store, workspace, endpoint, *contact).await;
-                    // Redis has a few more payloads than the limit, which nothing shows.
-                    format!("{} {}", text(ErasedData { payloads: 0, ..erased }), text(waiting))
-                }
+                let waiting = store.waiting_of_contact(workspace, endpoint, *contact).await;
+                let erased = erase_contact(store, workspace, endpoint, *contact).await;
+                // The next attempt would replace a row that the erasure has missed.
+                let last_attempt = store.endpoint(workspace, endpoint).await.map(|it| it.map(|it| it.last_attempt));
+                // Redis has a few more payloads than the limit, which nothing shows.
+                format!("{} {} {}", text(ErasedData { payloads: 0, ..erased }), text(waiting), text(last_attempt))
             }
             Op::RecordTest(workspace, endpoint, row) => text(store.record_test(workspace, endpoint, row).await),
             Op::Unblock(lane, event, how) => text(store.unblock(lane, event, *how).await),
