@@ -212,7 +212,7 @@ const BUGS: &[Bug] = &[
     (104, "lane.state = LEASED_BEFORE_ERASURE", ""),
     (104, "request.row, request.body_bytes = without_contact(request.row), 0", ""),
     (24, "and lane.state == WAITING and lane.due_ms > now then make_ready(lane) end", "and false then end"),
-    (15, "if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
+    (1, "if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
     // maintenance
     (104, "if endpoint.workspace.deletes_payloads then", "if false then"),
     (61, "(lane.is_tried == 0 or not may_send(lane.endpoint))", "lane.is_tried == 0"),
