@@ -212,3 +212,15 @@ async fn a_full_dropped_list_whose_keys_were_deleted_takes_further_events() {
         assert_eq!(fixture.deliver_all().await, ["6"], "{names:?}");
     }
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_dropped_list_whose_entries_were_deleted_leaves_nothing_behind_when_it_expires() {
+    let fixture = store_with_expired_events().await;
+    fixture.run_maintenance().await;
+    assert_eq!(fixture.server().cli(&["DEL", &key("dropped:w/ep_a")]).await, redis::Value::Int(1));
+    fixture.advance(72 * HOUR);
+    fixture.run_maintenance().await;
+    assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 0);
+    assert_eq!(fixture.server().cli(&["KEYS", "*:dropped*"]).await, redis::Value::Array(Vec::new()));
+}

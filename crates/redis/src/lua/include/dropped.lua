@@ -33,10 +33,15 @@ end
 
 -- Corrects the record of the dropped list after something other than Recadero has deleted entries. Returns whether it did.
 -- The size is estimated.
+--
+-- Rejected: counting upwards after a restore. Entries from a backup own no share of their shared bodies.
 local function recount_dropped(endpoint)
   local list = dropped_list(endpoint)
   local missing = list.events - call('HLEN', endpoint.dropped)
   if missing <= 0 then return false end
+  if missing == list.events then
+    call('UNLINK', endpoint.dropped_bodies, endpoint.dropped_by_number, endpoint.dropped_by_time)
+  end
   list.discarded = math.min(list.discarded, list.events - missing)
   resize_dropped_list(endpoint, -missing, -math.floor(list.bytes * missing / list.events))
   return true
