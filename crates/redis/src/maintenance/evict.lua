@@ -17,7 +17,7 @@ local reply = reduce_backlog(endpoint, args.limit, events, stored_bytes(endpoint
 if args.bytes > 0 and stored_bytes(endpoint) == bytes_before then
   -- Relief would wait for events that are not there. Recounting them would be wrong once an operator restores the key.
   for _, lane in ipairs(endpoint.lanes) do
-    if not is_complete(lane) then error('a queue has other events than its lane counts; restore its key, or enable the endpoint') end
+    if not is_complete(lane) then error('a queue has other events than its lane counts; enabling the endpoint recounts them') end
   end
 end
 if sum_backlog(endpoint.lanes) < events then call('HDEL', endpoint.key, 'readings') end
