@@ -169,7 +169,7 @@ fn stored_format_of_the_keys_that_scripts_request() {
         names(PARTITION_KEYS),
         "key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4 ids_0 ids_1 ids_2 ids_3 \
          ids_4 outbox notices workspaces disabled backlogs oldest oldest_enabled paced visits releasing replaying \
-         borrowers purging journal erasures durability"
+         borrowers purging journal erasures deferred_gaps durability"
     );
     assert_eq!(names(PARTITION_KEYS).matches("seen_").count(), SEEN_SETS as usize);
     assert_eq!(names(WORKSPACE_KEYS), "key configs failures audit audit_reads");

@@ -20,6 +20,7 @@ local function add_deferred_gaps(partition)
   if #gaps == 0 then return end
   for _, gap in ipairs(gaps) do add_pause(partition.key, gap) end
   -- A hash that is new or marked as lost may yet be replaced by the right one, which needs the gaps too.
-  local identity, mark = unpack(redis.call('HMGET', partition.key, 'identity', 'lost'), 1, 2)
+  local fields = redis.call('HMGET', partition.key, 'identity', 'lost')
+  local identity, mark = unpack(fields, 1, 2)
   if identity and not mark then redis.call('DEL', partition.deferred_gaps) end
 end
