@@ -94,7 +94,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),
     ("journal", "list", "records that wait for the archive; see lua/include/journal.lua"),
     ("erasures", "hash", "erasures that wait for the archive; see lua/include/erasures.lua"),
-    ("deferred_gaps", "set", "gaps of the archive that wait for the repair of the hash; see lua/include/pause.lua"),
+    ("deferred_gaps", "set", "gaps of the archive from times when the hash was damaged; see lua/include/pause.lua"),
     ("durability", "counter", "written before the store waits for a disk or replica"),
 ];
 

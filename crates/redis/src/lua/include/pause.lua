@@ -1,7 +1,8 @@
 -- Adds a time in which the archive was off to the gaps of a journal.
 --
 -- If the partition's hash is damaged, the gap stays in the set `deferred_gaps`. Every reader asks for the journal's status, which
--- adds the deferred gaps first, so no answer after the repair lacks them.
+-- adds the deferred gaps first, so no answer after the repair lacks them. The hash records which of them it has, in the fields
+-- `has_gap <gap>`. The set keeps them all, because an operator may replace the hash more than once.
 --@include journal_gap
 --@records gap
 
@@ -16,11 +17,11 @@ local function add_pause(key, gap)
 end
 
 local function add_deferred_gaps(partition)
-  local gaps = redis.call('SMEMBERS', partition.deferred_gaps)
-  if #gaps == 0 then return end
-  for _, gap in ipairs(gaps) do add_pause(partition.key, gap) end
-  -- A hash that is new or marked as lost may yet be replaced by the right one, which needs the gaps too.
-  local fields = redis.call('HMGET', partition.key, 'identity', 'lost')
-  local identity, mark = unpack(fields, 1, 2)
-  if identity and not mark then redis.call('DEL', partition.deferred_gaps) end
+  for _, gap in ipairs(redis.call('SMEMBERS', partition.deferred_gaps)) do
+    local field = 'has_gap ' .. gap
+    if redis.call('HEXISTS', partition.key, field) == 0 then
+      add_pause(partition.key, gap)
+      redis.call('HSET', partition.key, field, '1')
+    end
+  end
 end
