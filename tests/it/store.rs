@@ -44,6 +44,7 @@ mod redis_lists;
 mod redis_open;
 mod redis_pauses;
 mod redis_platform;
+mod redis_repairs;
 mod redis_scans;
 mod redis_search;
 pub mod store_fixture;

@@ -5,7 +5,7 @@ use recadero::store::seek::Seek;
 use recadero_core::ids::Partition;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::StoreError;
 use recadero_core::store::journal::{ArchiveLink, LinkState};
 
@@ -147,80 +147,14 @@ async fn the_archive_resumes_beside_a_damaged_journal_which_gets_its_gap_once_it
 
     fixture.advance(HOUR);
     let gap = async || journal.journal_status(&others[..1]).await.remove(0).unwrap().last_gap;
-    // The operator first deletes the key, and then brings the right hash back.
-    for fields in [["lost", "1 0 0"], ["identity", "1"]] {
+    // The operator first deletes the key, which may then pass for a new store's, and then brings the right hash back.
+    for fields in [["lost", "1 0 0"], ["identity", "2"], ["identity", "1"]] {
         fixture.server().cli(&["DEL", &damaged]).await;
         fixture.server().cli(&["HSET", &damaged, fields[0], fields[1]]).await;
         assert_eq!(gap().await.map(|gap| (gap.since_ms, gap.until_ms)), Some((paused_ms, resumed_ms)));
     }
-    assert_eq!(fixture.server().cli(&["KEYS", "*:deferred_gaps"]).await, redis::Value::Array(Vec::new()));
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn relief_does_not_wait_for_borrowed_events_whose_key_was_deleted() {
-    for name in ["queue", "dropped"] {
-        let limits = Limits { backlog_bytes: 30, ..Limits::default() };
-        let policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), limits, ..Policy::default() };
-        let fixture = StoreFixture::open_with(&open_redis, policy).await;
-        fixture.create_endpoint("ep_a", 1).await;
-        for id in 100..120 {
-            fixture.publish(&[&id.to_string()]).await;
-        }
-        fixture.disable("ep_a").await;
-        if name == "dropped" {
-            fixture.advance(72 * HOUR);
-            fixture.run_maintenance().await;
-        }
-        let keys = fixture.server().cli(&["KEYS", &format!("*:{name}:*")]).await;
-        let [key]: [String; 1] = redis::from_redis_value(keys).unwrap();
-        fixture.server().cli(&["RENAME", &key, "backup"]).await;
-
-        let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap();
-        let evicted = fixture.store.evict_borrowed(&borrowers().await[0], u64::MAX, 0).await;
-        if name == "dropped" {
-            assert_eq!(borrowers().await, []);
-        } else {
-            assert!(matches!(evicted, Err(StoreError::Refused(_))), "relief skips a refused endpoint: {evicted:?}");
-            fixture.server().cli(&["RENAME", "backup", &key]).await;
-            let evicted = fixture.store.evict_borrowed(&borrowers().await[0], u64::MAX, 0).await;
-            assert_eq!(evicted.unwrap().dropped, 18);
-        }
-    }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_full_dropped_list_whose_keys_were_deleted_takes_further_events() {
-    let all = ["dropped", "dropped_by_number", "dropped_by_time", "dropped_bodies"];
-    for names in [&all[..1], &all[..2], &all[..]] {
-        let limits = Limits { backlog_events: 1, dropped_events: 2, ..Limits::default() };
-        let fixture = StoreFixture::open_with(&open_redis, Policy { limits, ..Policy::default() }).await;
-        fixture.create_endpoint("ep_a", 1).await;
-        for id in ["1", "2", "3"] {
-            fixture.publish(&[id]).await;
-        }
-        for name in names {
-            assert_eq!(fixture.server().cli(&["DEL", &key(&format!("{name}:w/ep_a"))]).await, redis::Value::Int(1));
-        }
-        for id in ["4", "5", "6"] {
-            fixture.publish(&[id]).await;
-        }
-        let mut dropped = fixture.dropped_ids("ep_a").await;
-        dropped.sort();
-        assert_eq!(dropped, ["4", "5"], "{names:?}");
-        assert_eq!(fixture.deliver_all().await, ["6"], "{names:?}");
-    }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_dropped_list_whose_entries_were_deleted_leaves_nothing_behind_when_it_expires() {
-    let fixture = store_with_expired_events().await;
-    fixture.run_maintenance().await;
-    assert_eq!(fixture.server().cli(&["DEL", &key("dropped:w/ep_a")]).await, redis::Value::Int(1));
-    fixture.advance(72 * HOUR);
-    fixture.run_maintenance().await;
-    assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 0);
-    assert_eq!(fixture.server().cli(&["KEYS", "*:dropped*"]).await, redis::Value::Array(Vec::new()));
+    // The archive has recorded the gap.
+    fixture.server().cli(&["HDEL", &damaged, "journal_gap"]).await;
+    gap().await;
+    assert_eq!(fixture.server().cli(&["HEXISTS", &damaged, "journal_gap"]).await, redis::Value::Int(0));
 }

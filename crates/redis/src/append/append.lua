@@ -92,6 +92,17 @@ local function report_pre_lease(target)
   if type(config) == 'string' then configs[#configs + 1] = config_reply{lane = target.number, json = config} end
 end
 
+-- Empties the record of a lane whose list somebody has deleted, and ends its lease, so that no new event passes for a deleted one.
+-- Returns how many events have waited.
+local function forget_deleted(target)
+  local waiting_events, kept_events = fields_of_lane(target.record, 'waiting_events kept_events')
+  if waiting_events + kept_events == 0 then return 0 end
+  target.record = with_lane(target.record, {
+    attempt = NO_ATTEMPT, waiting_events = 0, waiting_bytes = 0, kept_events = 0, is_tried = 0, followers = 0,
+  })
+  return waiting_events
+end
+
 -- Returns the record of a lane with its new events. An idle lane is leased or becomes ready, and is added to `due`.
 local function record_after_push(target, due)
   local endpoint, record = target.endpoint, target.record
@@ -100,7 +111,9 @@ local function record_after_push(target, due)
   local is_usual = pool == HEALTHY and endpoint.generations <= 1 and waiting_events == 0 and target.length == 2 * kept_events
   waiting_events, waiting_bytes = waiting_events + #target.elements / 2, waiting_bytes + target.bytes
   if state == HELD or pool == SUSPECT or endpoint.workspace.deletes_payloads then request_visit(endpoint) end
-  if state ~= IDLE then return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes}) end
+  if state ~= IDLE and target.length >= 2 * kept_events then
+    return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes})
+  end
   if not is_usual then
     unusual[#unusual + 1] = target.place_at
     -- If somebody has shortened the list, the new events must not pass for kept ones.
@@ -126,6 +139,7 @@ end
 local function write_pushed(partition)
   local due, events = {}, 0
   for i = 1, #pushed do
+    if pushed[i].length == 0 then events = events - forget_deleted(pushed[i]) end
     pushed[i].record = record_after_push(pushed[i], due)
     events = events + #pushed[i].elements / 2
   end

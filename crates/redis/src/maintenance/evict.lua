@@ -13,7 +13,7 @@ if not may_lose then return trim_reply{} end
 local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
 local gone_before, bytes_before = list.gone, stored_bytes(endpoint)
 endpoint.is_evicted = true
-local reply = reduce_backlog(endpoint, args.limit, events, stored_bytes(endpoint) - args.bytes, args.only_borrowed)
+local reply = reduce_backlog(endpoint, args.limit, events, bytes_before - args.bytes, args.only_borrowed)
 if args.bytes > 0 and stored_bytes(endpoint) == bytes_before then
   -- Relief would wait for events that are not there. Recounting them would be wrong once an operator restores the key.
   for _, lane in ipairs(endpoint.lanes) do

@@ -238,6 +238,9 @@ local function maintain(endpoint)
     call('UNLINK', endpoint.resent)
   end
   repair_lanes(endpoint)
+  check_dropped_keys(endpoint)
+  -- Nothing else looks for entries that the record does not count.
+  if call('HLEN', endpoint.dropped) > list.events then recount_dropped(endpoint) end
   if clock.may_expire then
     if list.events > 0 then delete_expired_dropped(endpoint) end
     warn_of_expiring_drops(endpoint)

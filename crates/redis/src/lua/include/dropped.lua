@@ -31,23 +31,38 @@ local function delete_dropped(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
--- Corrects the record of the dropped list after something other than Recadero has deleted entries. Returns whether it did.
--- The size is estimated.
---
--- Rejected: counting upwards after a restore. Entries from a backup own no share of their shared bodies.
+-- Raises an error if a key of the dropped list has the wrong type. Only the first successful call for an endpoint looks.
+local function check_dropped_keys(endpoint)
+  if endpoint.has_checked_dropped_keys then return end
+  call('HLEN', endpoint.dropped)
+  call('HLEN', endpoint.dropped_bodies)
+  call('ZCARD', endpoint.dropped_by_number)
+  call('ZCARD', endpoint.dropped_by_time)
+  endpoint.has_checked_dropped_keys = true
+end
+
+-- Derives the record of the dropped list from its entries, if something other than Recadero has deleted or restored them.
+-- Returns whether it did. This reads the whole list once, as a restore has done.
 local function recount_dropped(endpoint)
-  local list = dropped_list(endpoint)
-  local missing = list.events - call('HLEN', endpoint.dropped)
-  if missing <= 0 then return false end
-  if missing == list.events then
-    call('UNLINK', endpoint.dropped_bodies, endpoint.dropped_by_number, endpoint.dropped_by_time)
+  local list, events = dropped_list(endpoint), call('HLEN', endpoint.dropped)
+  if events == list.events then return false end
+  local is_restored = events > list.events
+  -- Entries that came back without their index would take the room of new events.
+  if is_restored and events > call('ZCARD', endpoint.dropped_by_number) then return false end
+  if events == 0 then call('UNLINK', endpoint.dropped_bodies, endpoint.dropped_by_number, endpoint.dropped_by_time) end
+  local bytes, discarded, oldest_ms = 0, 0, now
+  for _, text in ipairs(call('HVALS', endpoint.dropped)) do
+    local entry = read_dropped_event(text)
+    bytes = bytes + read_metadata(entry.metadata).bytes
+    if entry.reason == 'discarded' then discarded = discarded + 1 else oldest_ms = math.min(oldest_ms, entry.dropped_ms) end
   end
-  list.discarded = math.min(list.discarded, list.events - missing)
-  resize_dropped_list(endpoint, -missing, -math.floor(list.bytes * missing / list.events))
+  if is_restored and discarded < events then list.unwarned_since_ms = oldest_ms end
+  list.discarded = discarded
+  resize_dropped_list(endpoint, events - list.events, bytes - list.bytes)
   return true
 end
 
--- Removes what is left of such an entry.
+-- Removes what is left of an entry that something other than Recadero has deleted.
 local function forget_dropped(endpoint, id)
   call('HDEL', endpoint.dropped_bodies, id)
   call('ZREM', endpoint.dropped_by_number, id)
@@ -64,9 +79,11 @@ local function lose_dropped(endpoint, id, has_expired)
   if entry.reason ~= 'discarded' then count_gone(endpoint, read_metadata(entry.metadata), has_expired) end
 end
 
--- Makes room in the dropped list. The next visit of maintenance reports how often that was needed.
+-- Makes room in the dropped list. The next visit of maintenance reports how often that was needed. Returns false if it has
+-- only corrected the record.
 local function delete_oldest_dropped(endpoint)
-  if recount_dropped(endpoint) then return end
+  check_dropped_keys(endpoint)
+  if recount_dropped(endpoint) then return false end
   -- If the index was deleted, any entry makes room.
   local id = call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1] or call('HRANDFIELD', endpoint.dropped)
   if not endpoint.is_evicted and call('HEXISTS', endpoint.dropped, id) == 1 then
@@ -75,6 +92,7 @@ local function delete_oldest_dropped(endpoint)
     request_visit(endpoint)
   end
   lose_dropped(endpoint, id)
+  return true
 end
 
 -- Returns the number that an event had first.
@@ -139,6 +157,8 @@ end
 
 -- Drops the head of a lane, or the first event behind its followers. `keep` adds it to the dropped list.
 local function drop_event(lane, is_head, reason, keep)
+  -- A drop that fails halfway would lose its event.
+  if keep then check_dropped_keys(lane.endpoint) end
   local endpoint, event, dropped = lane.endpoint, remove_event(lane, is_head)
   if reason ~= 'discarded' and not is_erased(event) then
     warn_of_drop(endpoint)
@@ -147,7 +167,9 @@ local function drop_event(lane, is_head, reason, keep)
   end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
   local suffix = event.resent == 1 and policy.marks_resent_drops == 1 and RESENT_DROP_SUFFIX or ''
-  if call('RPUSH', endpoint.drops, drop .. suffix) > policy.log_events then call('LPOP', endpoint.drops) end
+  -- Maintenance reports a damaged history.
+  local length = redis.pcall('RPUSH', endpoint.drops, drop .. suffix)
+  if type(length) == 'number' and length > policy.log_events then call('LPOP', endpoint.drops) end
   journal_drop(endpoint, drop)
   if keep and not is_erased(event) then
     add_dropped(endpoint, event, dropped[1], dropped[2], reason)

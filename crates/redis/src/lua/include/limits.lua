@@ -18,8 +18,7 @@ local function reduce_backlog(endpoint, limit, events_max, bytes_max, only_borro
     drop_oldest(endpoint, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
   local deleted = 0
   while for_events + deleted < limit and can_delete_dropped() and exceeds_bytes() do
-    delete_oldest_dropped(endpoint)
-    deleted = deleted + 1
+    if delete_oldest_dropped(endpoint) then deleted = deleted + 1 end
   end
   local for_bytes = 0
   if not can_delete_dropped() then

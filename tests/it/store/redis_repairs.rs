@@ -1,0 +1,205 @@
+//! Events that arrive while a queue or a dropped list is damaged, and after an operator has deleted or restored its keys.
+
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::store::StoreError;
+
+use super::backends::open_redis;
+use super::redis_data::key;
+use super::store_fixture::{HOUR, StoreFixture, ep, lane, partition_of, ws};
+
+const DROPPED_KEYS: [&str; 4] = ["dropped", "dropped_by_number", "dropped_by_time", "dropped_bodies"];
+
+async fn store_with(limits: Limits) -> StoreFixture {
+    let fixture = StoreFixture::open_with(&open_redis, Policy { limits, ..Policy::default() }).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture
+}
+
+async fn publish_each(fixture: &StoreFixture, ids: &[&str]) {
+    for id in ids {
+        fixture.publish(&[id]).await;
+    }
+}
+
+async fn sorted_dropped_ids(fixture: &StoreFixture) -> Vec<String> {
+    let mut ids = fixture.dropped_ids("ep_a").await;
+    ids.sort();
+    ids
+}
+
+async fn evict_all(fixture: &StoreFixture) {
+    fixture.disable("ep_a").await;
+    let candidate = EvictionCandidate { bytes: u64::MAX, workspace: ws("w"), endpoint: ep("ep_a") };
+    fixture.store.evict(&candidate, u64::from(u32::MAX)).await.unwrap();
+}
+
+async fn assert_no_dropped_keys(fixture: &StoreFixture) {
+    assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 0);
+    assert_eq!(fixture.server().cli(&["KEYS", "*:dropped*"]).await, redis::Value::Array(Vec::new()));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_that_arrive_after_a_queue_was_deleted_are_all_delivered() {
+    for is_leased in [false, true] {
+        let fixture = store_with(Limits { backlog_events: 3, ..Limits::default() }).await;
+        publish_each(&fixture, &["kept-1", "kept-2"]).await;
+        fixture.deliver_all().await;
+        publish_each(&fixture, &["deleted-1", "deleted-2", "deleted-3"]).await;
+        let lease = if is_leased { Some(fixture.lease(&lane("ep_a")).await) } else { None };
+        fixture.server().cli(&["DEL", &key("queue:w/ep_a.1.0")]).await;
+
+        publish_each(&fixture, &["1", "2", "3"]).await;
+        assert_eq!(fixture.partition_stats().await.backlog_events, 3);
+        if let Some(lease) = lease {
+            fixture.deliver(&lease).await;
+            fixture.advance(HOUR);
+        }
+        assert_eq!(fixture.deliver_all().await, ["1", "2", "3"], "leased: {is_leased}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_that_arrive_after_a_queue_was_shortened_are_all_delivered() {
+    let fixture = store_with(Limits::default()).await;
+    publish_each(&fixture, &["kept-1", "kept-2", "kept-3"]).await;
+    fixture.deliver_all().await;
+    fixture.publish(&["deleted"]).await;
+    fixture.server().cli(&["LTRIM", &key("queue:w/ep_a.1.0"), "0", "1"]).await;
+    publish_each(&fixture, &["1", "2", "3"]).await;
+    assert_eq!(fixture.deliver_all().await, ["1", "2", "3"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_full_backlog_loses_nothing_while_a_key_for_its_drops_has_the_wrong_type() {
+    for name in DROPPED_KEYS.into_iter().chain(["drops"]) {
+        let fixture = store_with(Limits { backlog_events: 2, ..Limits::default() }).await;
+        let damaged = key(&format!("{name}:w/ep_a"));
+        fixture.server().cli(&["SET", &damaged, "text"]).await;
+        publish_each(&fixture, &["1", "2", "3", "4"]).await;
+        assert!(fixture.store.maintain(partition_of("w"), None).await.unwrap().is_incomplete, "{name}");
+
+        fixture.server().cli(&["DEL", &damaged]).await;
+        fixture.publish(&["5"]).await;
+        assert_eq!(sorted_dropped_ids(&fixture).await, ["1", "2", "3"], "{name}");
+        assert_eq!(fixture.deliver_all().await, ["4", "5"], "{name}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_exhausted_event_that_a_damaged_dropped_list_cannot_take_counts_as_lost() {
+    for name in DROPPED_KEYS {
+        let fixture = store_with(Limits::default()).await;
+        let damaged = key(&format!("{name}:w/ep_a"));
+        fixture.server().cli(&["SET", &damaged, "text"]).await;
+        assert!(fixture.fail_times("ep_a", 1).await[0].dropped, "{name}");
+        assert!(fixture.store.maintain(partition_of("w"), None).await.unwrap().is_incomplete, "{name}");
+
+        fixture.server().cli(&["DEL", &damaged]).await;
+        assert_eq!(fixture.endpoint("ep_a").await.dropped.gone, 1, "{name}");
+        assert_no_dropped_keys(&fixture).await;
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_full_dropped_list_whose_keys_were_deleted_takes_further_events() {
+    for names in [&DROPPED_KEYS[..1], &DROPPED_KEYS[..2], &DROPPED_KEYS[..]] {
+        let fixture = store_with(Limits { backlog_events: 1, dropped_events: 2, ..Limits::default() }).await;
+        publish_each(&fixture, &["1", "2", "3"]).await;
+        for name in names {
+            assert_eq!(fixture.server().cli(&["DEL", &key(&format!("{name}:w/ep_a"))]).await, redis::Value::Int(1));
+        }
+        publish_each(&fixture, &["4", "5", "6"]).await;
+        assert_eq!(sorted_dropped_ids(&fixture).await, ["4", "5"], "{names:?}");
+        assert_eq!(fixture.deliver_all().await, ["6"], "{names:?}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_dropped_list_without_its_index_can_be_evicted() {
+    let fixture = store_with(Limits { backlog_events: 1, dropped_events: 3, ..Limits::default() }).await;
+    publish_each(&fixture, &["1", "2", "3", "4"]).await;
+    fixture.server().cli(&["DEL", &key("dropped_by_number:w/ep_a")]).await;
+    evict_all(&fixture).await;
+    assert_no_dropped_keys(&fixture).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_dropped_list_whose_entries_were_deleted_leaves_nothing_behind() {
+    for expires in [false, true] {
+        let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
+        publish_each(&fixture, &["1", "2", "3"]).await;
+        fixture.deliver_all().await;
+        assert_eq!(fixture.server().cli(&["DEL", &key("dropped:w/ep_a")]).await, redis::Value::Int(1));
+        if expires {
+            fixture.advance(72 * HOUR);
+            fixture.run_maintenance().await;
+        } else {
+            evict_all(&fixture).await;
+        }
+        assert_no_dropped_keys(&fixture).await;
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_dropped_list_that_was_deleted_and_restored_is_counted_again_and_expires() {
+    let fixture = store_with(Limits { backlog_events: 1, dropped_events: 3, ..Limits::default() }).await;
+    publish_each(&fixture, &["1", "2", "3", "4"]).await;
+    let before = fixture.endpoint("ep_a").await.dropped;
+    for name in DROPPED_KEYS {
+        fixture.server().cli(&["RENAME", &key(&format!("{name}:w/ep_a")), &format!("backup-{name}")]).await;
+    }
+    fixture.publish(&["5"]).await;
+    assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 1);
+    for name in DROPPED_KEYS {
+        fixture.server().cli(&["RENAME", &format!("backup-{name}"), &key(&format!("{name}:w/ep_a"))]).await;
+    }
+    fixture.deliver_all().await;
+    fixture.run_maintenance().await;
+    assert_eq!(fixture.endpoint("ep_a").await.dropped, before);
+
+    fixture.advance(72 * HOUR);
+    fixture.run_maintenance().await;
+    assert_no_dropped_keys(&fixture).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn relief_does_not_wait_for_borrowed_events_whose_key_was_deleted() {
+    for name in ["queue", "dropped"] {
+        let limits = Limits { backlog_bytes: 30, ..Limits::default() };
+        let policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), limits, ..Policy::default() };
+        let fixture = StoreFixture::open_with(&open_redis, policy).await;
+        fixture.create_endpoint("ep_a", 1).await;
+        for id in 100..120 {
+            fixture.publish(&[&id.to_string()]).await;
+        }
+        fixture.disable("ep_a").await;
+        if name == "dropped" {
+            fixture.advance(72 * HOUR);
+            fixture.run_maintenance().await;
+        }
+        let keys = fixture.server().cli(&["KEYS", &format!("*:{name}:*")]).await;
+        let [key]: [String; 1] = redis::from_redis_value(keys).unwrap();
+        fixture.server().cli(&["RENAME", &key, "backup"]).await;
+
+        let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap();
+        let evicted = fixture.store.evict_borrowed(&borrowers().await[0], u64::MAX, 0).await;
+        if name == "dropped" {
+            assert_eq!(borrowers().await, []);
+        } else {
+            assert!(matches!(evicted, Err(StoreError::Refused(_))), "relief skips a refused endpoint: {evicted:?}");
+            fixture.server().cli(&["RENAME", "backup", &key]).await;
+            let evicted = fixture.store.evict_borrowed(&borrowers().await[0], u64::MAX, 0).await;
+            assert_eq!(evicted.unwrap().dropped, 18);
+        }
+    }
+}
