@@ -6,7 +6,6 @@ use recadero_core::ids::Partition;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::StoreError;
 use recadero_core::store::journal::{ArchiveLink, LinkState};
 
 use super::backends::{PARTITIONS, open_redis};

@@ -1,6 +1,6 @@
 //! What the archive misses because a process lacks its URL is never claimed to be there.
 
-use recadero::store::redis::RedisStore;
+use recadero::store::redis::{Durability, RedisStore};
 use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::settings::policy::Policy;
@@ -8,7 +8,10 @@ use recadero_core::store::MembershipStore;
 use recadero_core::store::journal::{ArchiveLink, JournalStore, LinkState};
 
 use super::backends::{open_redis, redis_options};
+use super::redis_open::open;
 use super::store_fixture::{MINUTE, SECOND, StoreFixture, partition_of};
+use crate::rig::redis::Redis;
+use crate::rig::{STARTUP_TIMEOUT, until};
 
 /// Starts a process with an archive, which it links.
 async fn turn_on(fixture: &StoreFixture) -> RedisStore {
@@ -58,4 +61,24 @@ async fn a_process_that_learns_late_of_an_old_archive_leaves_its_beginning_alone
     assert_eq!(other.archive_since_ms(), Some(began_ms));
     let gap = other.journal_status(&[partition_of("w")]).await.remove(0).unwrap().last_gap.unwrap();
     assert_eq!((gap.since_ms, gap.until_ms), (began_ms, stalled.now_ms()));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_process_waits_for_the_replica_when_it_records_its_late_start() {
+    let primary = Redis::start_with(&["--repl-diskless-sync-delay", "0"]).await;
+    let _replica = Redis::start_with(&["--replicaof", "127.0.0.1", &primary.port().to_string()]).await;
+    until("the replica is online", STARTUP_TIMEOUT, async || {
+        primary.info("replication").await.contains("state=online")
+    })
+    .await;
+    let late = open(&primary, |options| options.durability = Durability::Auto).await.unwrap();
+    late.heartbeat(None).await.unwrap();
+    let other = open(&primary, |options| options.policy.archive = Some(Default::default())).await.unwrap();
+    other.heartbeat(None).await.unwrap();
+
+    let confirmations = async || primary.cli(&["GET", "t:{p0000}:durability"]).await;
+    let before = confirmations().await;
+    late.heartbeat(None).await.unwrap();
+    assert_ne!(confirmations().await, before);
 }

@@ -49,10 +49,16 @@ impl RedisStore {
         if late_since_ms == 0 {
             return Ok(());
         }
-        let call = self.call(&NoteLateStart { meta: Key(self.keys.meta()), late_since_ms });
-        if let Some(since_ms) = self.connections.run(&call).await? {
-            self.add_gap_to_all(since_ms, None).await?;
-        }
+        let run = |store: Self| async move {
+            let call = store.call(&NoteLateStart { meta: Key(store.keys.meta()), late_since_ms });
+            match store.connections.run(&call).await? {
+                Some(since_ms) => store.add_gap_to_all(since_ms, None).await,
+                None => Ok(()),
+            }
+        };
+        // Nobody else knows of the late start, so this process remembers it until a failover cannot undo the record.
+        let partitions: Vec<_> = (0..self.partitions).map(Partition).collect();
+        self.replicated(partitions, run).await?;
         self.registration.late_since_ms.store(0, Ordering::Relaxed);
         Ok(())
     }
