@@ -121,15 +121,14 @@ impl Archive {
         workspace: Option<&WorkspaceId>,
     ) -> Result<Vec<Gap>> {
         let bounds = Bounds { keys: Key::gaps().range(), period: period.start..u64::MAX };
-        let mut gaps = BTreeMap::new();
+        let mut versions = Vec::new();
         let mut unreadable = Vec::new();
         for entry in self.read_notes(files, &bounds, &mut unreadable).await? {
-            // A gap that has grown is stored again.
-            gaps.insert(entry.number(), entry.gap()?);
+            versions.push(entry.gap()?);
         }
-        gaps.extend(status.last_gap.map(|gap| (gap.since_ms, (gap, status.gap_of.clone()))));
+        versions.extend(status.last_gap.map(|gap| (gap, status.gap_of.clone())));
         let concerns = |only: &Option<WorkspaceId>| only.is_none() || workspace.is_none() || only.as_ref() == workspace;
-        let recorded = gaps.into_values().filter(|(_, only)| concerns(only)).map(|(gap, _)| gap);
+        let recorded = longest_versions(versions).filter(|(_, only)| concerns(only)).map(|(gap, _)| gap);
         Ok(recorded.chain(unreadable).filter(|gap| gap.touches(period)).collect())
     }
 
@@ -172,5 +171,28 @@ impl Archive {
             }
         }
         Ok(None)
+    }
+}
+
+/// A gap, and the only workspace that it concerns.
+type GapOf = (Gap, Option<WorkspaceId>);
+
+/// A gap that has grown is stored again with the same beginning. A restored store can then bring back a shorter version.
+fn longest_versions(mut versions: Vec<GapOf>) -> impl Iterator<Item = GapOf> {
+    versions.sort_by_key(|(gap, _)| gap.until_ms);
+    let by_beginning: BTreeMap<u64, GapOf> =
+        versions.into_iter().map(|(gap, only)| (gap.since_ms, (gap, only))).collect();
+    by_beginning.into_values()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_longest_version_of_a_gap_counts_and_among_equals_the_latest() {
+        let gap = |since_ms, until_ms, records| (Gap { since_ms, until_ms, records }, None);
+        let versions = vec![gap(1, 5, 0), gap(1, 9, 2), gap(20, 21, 0), gap(1, 9, 3), gap(1, 5, 0)];
+        assert_eq!(Vec::from_iter(longest_versions(versions)), [gap(1, 9, 3), gap(20, 21, 0)]);
     }
 }
