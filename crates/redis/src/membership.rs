@@ -50,11 +50,14 @@ impl MembershipStore for RedisStore {
             }
             check_served(self.format()).and(alive)
         });
-        let members = self.timed(StoreOperation::Heartbeat, heartbeat).await?;
-        if let Err(error) = self.record_late_start().await {
+        let members = self.timed(StoreOperation::Heartbeat, heartbeat).await;
+        // On a Cluster, the node with the members may be the only one that is down.
+        if check_served(self.format()).is_ok()
+            && let Err(error) = self.record_late_start().await
+        {
             tracing::debug!(%error, "could not record what the archive has missed; the next heartbeat tries again");
         }
-        Ok(members)
+        members
     }
 
     fn format(&self) -> u64 {

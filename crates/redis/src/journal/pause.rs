@@ -5,6 +5,7 @@
 
 use std::sync::atomic::Ordering;
 
+use futures_util::future::join_all;
 use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
 use recadero_core::store::Result;
@@ -63,13 +64,14 @@ impl RedisStore {
         Ok(())
     }
 
-    /// Adds a gap to every journal, by default until the present. A damaged partition is reported, and gets it later.
+    /// Adds a gap to every journal, by default until the present. A damaged partition is reported, and gets it later. If a
+    /// partition cannot be reached, this fails, but the others have the gap.
     pub(super) async fn add_gap_to_all(&self, since_ms: u64, until_ms: Option<u64>) -> Result<()> {
         let omissions = Omissions::new(&self.telemetry, "archive");
-        for partition in (0..self.partitions).map(Partition) {
+        let add = async |partition| {
             let call = self.call(&NotePause { partition: self.journal_keys(partition), since_ms, until_ms });
-            omissions.unless_damaged(self.connections.run(&call).await, || StorePart::Partition(partition))?;
-        }
-        Ok(())
+            omissions.unless_damaged(self.connections.run(&call).await, || StorePart::Partition(partition)).map(drop)
+        };
+        join_all((0..self.partitions).map(Partition).map(add)).await.into_iter().collect()
     }
 }
