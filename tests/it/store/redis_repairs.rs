@@ -3,10 +3,11 @@
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::settings::policy::{Limits, Policy};
 use recadero_core::store::StoreError;
+use recadero_core::store::records::ResendFrom;
 
 use super::backends::open_redis;
 use super::redis_data::key;
-use super::store_fixture::{HOUR, StoreFixture, ep, lane, partition_of, ws};
+use super::store_fixture::{HOUR, StoreFixture, ep, ev, lane, partition_of, ws};
 
 const DROPPED_KEYS: [&str; 4] = ["dropped", "dropped_by_number", "dropped_by_time", "dropped_bodies"];
 
@@ -54,10 +55,33 @@ async fn events_that_arrive_after_a_queue_was_deleted_are_all_delivered() {
         assert_eq!(fixture.partition_stats().await.backlog_events, 3);
         if let Some(lease) = lease {
             fixture.deliver(&lease).await;
-            fixture.advance(HOUR);
+            fixture.store.give_back(&lease.lane, lease.token).await.unwrap();
         }
         assert_eq!(fixture.deliver_all().await, ["1", "2", "3"], "leased: {is_leased}");
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_that_are_resent_after_a_queue_was_deleted_are_all_delivered() {
+    let fixture = store_with(Limits { backlog_events: 2, ..Limits::default() }).await;
+    publish_each(&fixture, &["1", "2", "kept-1", "kept-2"]).await;
+    fixture.deliver_all().await;
+    fixture.server().cli(&["DEL", &key("queue:w/ep_a.1.0")]).await;
+    fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Dropped, &[ev("1"), ev("2")]).await.unwrap();
+    assert_eq!(fixture.deliver_all().await, ["1", "2"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_dropped_list_whose_keys_were_deleted_is_reported_as_empty() {
+    let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
+    publish_each(&fixture, &["1", "2", "3"]).await;
+    for name in DROPPED_KEYS {
+        fixture.server().cli(&["DEL", &key(&format!("{name}:w/ep_a"))]).await;
+    }
+    fixture.run_maintenance().await;
+    assert_no_dropped_keys(&fixture).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -92,13 +92,14 @@ local function report_pre_lease(target)
   if type(config) == 'string' then configs[#configs + 1] = config_reply{lane = target.number, json = config} end
 end
 
--- Empties the record of a lane whose list somebody has deleted, and ends its lease, so that no new event passes for a deleted one.
--- Returns how many events have waited.
+-- Empties the record of a lane whose list somebody has deleted, so that no new event passes for a deleted one. Of the attempt,
+-- only the token stays: its worker cannot commit, but can give the lane back. Returns how many events have waited.
 local function forget_deleted(target)
-  local waiting_events, kept_events = fields_of_lane(target.record, 'waiting_events kept_events')
+  local attempt, waiting_events, kept_events = fields_of_lane(target.record, 'attempt waiting_events kept_events')
   if waiting_events + kept_events == 0 then return 0 end
   target.record = with_lane(target.record, {
-    attempt = NO_ATTEMPT, waiting_events = 0, waiting_bytes = 0, kept_events = 0, is_tried = 0, followers = 0,
+    attempt = make_attempt(token_of(attempt), 0, 0, 0), waiting_events = 0, waiting_bytes = 0, kept_events = 0, is_tried = 0,
+    followers = 0,
   })
   return waiting_events
 end
