@@ -74,6 +74,24 @@ async fn events_that_are_resent_after_a_queue_was_deleted_are_all_delivered() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_resend_that_a_damaged_key_refuses_leaves_the_event_in_the_dropped_list() {
+    for name in ["queue:w/ep_a.1.0", "resent:w/ep_a", "dropped_by_time:w/ep_a"] {
+        let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
+        publish_each(&fixture, &["1", "2"]).await;
+        fixture.deliver_all().await;
+        let resend = async || fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Dropped, &[ev("1")]).await;
+        fixture.server().cli(&["SET", &key(name), "text"]).await;
+        assert!(matches!(resend().await, Err(StoreError::Refused(_))), "{name}");
+
+        fixture.server().cli(&["DEL", &key(name)]).await;
+        assert_eq!(fixture.dropped_ids("ep_a").await, ["1"], "{name}");
+        resend().await.unwrap();
+        assert_eq!(fixture.deliver_all().await, ["1"], "{name}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_dropped_list_whose_keys_were_deleted_is_reported_as_empty() {
     let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
     publish_each(&fixture, &["1", "2", "3"]).await;

@@ -39,12 +39,13 @@ local function is_in_dropped_list(event)
   return entry and original_seq_of(read_metadata(metadata_of_dropped(entry))) == original_seq_of(event)
 end
 
+-- This comes before the progress is saved, because it raises an error if the endpoint is damaged.
+local targets = newest_lanes(endpoint)
 if args.replay then
   if not is_next_replay(endpoint, args.replay) or not has_room() then return archived_reply{} end
   save_replay(endpoint, args.replay)
   forget_delivered_copies()
 end
-local targets = newest_lanes(endpoint)
 for _, event in ipairs(args.events) do
   local archived = read_metadata(event.metadata)
   local id = archived.id
