@@ -92,14 +92,17 @@ async fn a_resend_that_a_damaged_key_refuses_leaves_the_event_in_the_dropped_lis
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_dropped_list_whose_keys_were_deleted_is_reported_as_empty() {
-    let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
-    publish_each(&fixture, &["1", "2", "3"]).await;
-    for name in DROPPED_KEYS {
-        fixture.server().cli(&["DEL", &key(&format!("{name}:w/ep_a"))]).await;
+async fn a_dropped_list_whose_keys_were_deleted_counts_only_later_events() {
+    for later in [&[][..], &["4"]] {
+        let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
+        publish_each(&fixture, &["1", "2", "3"]).await;
+        for name in DROPPED_KEYS {
+            fixture.server().cli(&["DEL", &key(&format!("{name}:w/ep_a"))]).await;
+        }
+        publish_each(&fixture, later).await;
+        fixture.run_maintenance().await;
+        assert_eq!(fixture.endpoint("ep_a").await.dropped.events, later.len() as u64);
     }
-    fixture.run_maintenance().await;
-    assert_no_dropped_keys(&fixture).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

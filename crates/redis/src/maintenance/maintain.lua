@@ -239,9 +239,8 @@ local function maintain(endpoint)
   end
   repair_lanes(endpoint)
   check_dropped_keys(endpoint)
-  -- A list that lacks only some keys may be under repair, so it is left alone until a limit needs its room.
-  local is_deleted = list.events > 0 and call('EXISTS', endpoint.dropped, endpoint.dropped_bodies, endpoint.dropped_by_number) == 0
-  if is_deleted or call('HLEN', endpoint.dropped) > list.events then recount_dropped(endpoint) end
+  -- A list whose keys disagree may be under repair, so it is left alone until a limit needs its room.
+  if call('HLEN', endpoint.dropped) == call('ZCARD', endpoint.dropped_by_number) then recount_dropped(endpoint) end
   if clock.may_expire then
     if list.events > 0 then delete_expired_dropped(endpoint) end
     warn_of_expiring_drops(endpoint)
