@@ -195,6 +195,26 @@ async fn a_dropped_list_whose_entries_were_deleted_leaves_nothing_behind() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn maintenance_leaves_a_dropped_list_alone_while_some_of_its_keys_are_missing() {
+    for names in [&DROPPED_KEYS[..1], &DROPPED_KEYS[..2], &DROPPED_KEYS[..3]] {
+        let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
+        publish_each(&fixture, &["1", "2", "3"]).await;
+        fixture.deliver_all().await;
+        for name in names {
+            fixture.server().cli(&["RENAME", &key(&format!("{name}:w/ep_a")), &format!("aside-{name}")]).await;
+        }
+        fixture.run_maintenance().await;
+        for name in names {
+            fixture.server().cli(&["RENAME", &format!("aside-{name}"), &key(&format!("{name}:w/ep_a"))]).await;
+        }
+        assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 2, "{names:?}");
+        fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Dropped, &[ev("1"), ev("2")]).await.unwrap();
+        assert_eq!(fixture.deliver_all().await, ["1", "2"], "{names:?}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_dropped_list_that_was_deleted_and_restored_is_counted_again_and_expires() {
     let fixture = store_with(Limits { backlog_events: 1, dropped_events: 3, ..Limits::default() }).await;
     publish_each(&fixture, &["1", "2", "3", "4"]).await;

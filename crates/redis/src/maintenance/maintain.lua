@@ -36,6 +36,13 @@ local function delete_expired_dropped(endpoint)
   if first_ms then plan(endpoint, first_ms + policy.dropped_retention_ms) end
 end
 
+-- Whether the indexes and bodies of the dropped list fit its entries. An entry with a shared body has none of its own.
+local function do_dropped_keys_agree(endpoint)
+  local entries = call('HLEN', endpoint.dropped)
+  return entries == call('ZCARD', endpoint.dropped_by_number) and entries == call('ZCARD', endpoint.dropped_by_time)
+    and entries >= call('HLEN', endpoint.dropped_bodies)
+end
+
 -- Deletes the payloads of a lane's delivered and skipped events.
 local function delete_payloads(lane)
   if not is_complete(lane) then return end
@@ -240,7 +247,7 @@ local function maintain(endpoint)
   repair_lanes(endpoint)
   check_dropped_keys(endpoint)
   -- A list whose keys disagree may be under repair, so it is left alone until a limit needs its room.
-  if call('HLEN', endpoint.dropped) == call('ZCARD', endpoint.dropped_by_number) then recount_dropped(endpoint) end
+  if call('HLEN', endpoint.dropped) ~= list.events and do_dropped_keys_agree(endpoint) then recount_dropped(endpoint) end
   if clock.may_expire then
     if list.events > 0 then delete_expired_dropped(endpoint) end
     warn_of_expiring_drops(endpoint)
