@@ -2,6 +2,7 @@
 
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::clock::millis;
 use recadero_core::ids::{Partition, WorkspaceId};
 use serde_json::{Value, json};
 
@@ -342,4 +343,25 @@ async fn pages_from_the_newest_files_leave_out_no_attempt_and_no_number(kind: St
     for limit in [1, 3, 7, 8, 9] {
         assert_eq!(ids(&it.all(&format!("{endpoint}/attempts?limit={limit}")).await), events);
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn attempts_are_incomplete_only_for_a_gap_that_their_reach_shows() {
+    let it = Archived::start(StoreKind::Redis).await;
+    let endpoint = it.endpoint().await;
+    it.after(HOUR).await.deliver_new(&endpoint, names("lost", 0..1)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.after(8 * DAY).await;
+    let says = async || {
+        let page = it.get(&format!("{endpoint}/attempts")).await.body;
+        (page["incomplete"] == true, page["reach"]["archive"]["gap"].is_object())
+    };
+    assert_eq!(says().await, (true, true));
+
+    // Another archive begins.
+    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
+    redis::cmd("HSET").arg("t:meta").arg("archive_since_ms").arg(millis(it.api.clock.unix())).exec(&mut redis).unwrap();
+    it.store.heartbeat(None).await.unwrap();
+    assert_eq!(says().await, (false, false));
 }

@@ -32,7 +32,8 @@ struct Page {
 impl Page {
     /// Adds what may be missing.
     async fn check(self, view: &View<'_>, query: &AttemptQuery<'_>) -> Result<ArchivedAttempts> {
-        let mut since_ms = query.period.start.max(view.kept_since_ms());
+        // A gap from before the beginning is an earlier archive's. The log's reach says what is missing of that time.
+        let mut since_ms = query.period.start.max(view.kept_since_ms()).max(view.coverage.began_ms);
         if self.found.examined_until.is_some() {
             since_ms = since_ms.max(self.examined_ms);
         }
