@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::clock::millis;
 use recadero_core::settings::policy::Limits;
 use recadero_core::store::lease::{Claim, ClaimRequest, Token};
 use serde_json::{Value, json};
@@ -324,4 +325,27 @@ async fn reading_a_dropped_event_costs_redis_no_more_than_a_delivered_one() {
         commands.push(stats.get::<u64>("total_commands_processed").unwrap());
     }
     assert!(commands[1] <= commands[0], "{commands:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_attempts_of_an_event_stay_in_the_order_of_time_after_redis_has_lost_some() {
+    let it = Archived::start(StoreKind::Redis).await;
+    let endpoint = it.endpoint().await;
+    it.append(&endpoint, "e").await;
+    for _ in 0..2 {
+        it.attempt(&endpoint, FAILED, AfterFailure::RetryAfter(SECOND)).await;
+        it.after(10 * SECOND).await;
+    }
+    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
+    let partition = format!("t:{{p{:04}}}", it.partition().0);
+    let log = format!("{partition}:log:acme/{}", lane(&endpoint, 0).endpoint);
+    assert_eq!(redis::cmd("DEL").arg(log).query(&mut redis), Ok(1));
+    let setback = ("set_back_ms", millis(it.api.clock.unix()));
+    redis::cmd("HSET").arg(format!("{partition}:partition")).arg(setback).exec(&mut redis).unwrap();
+    it.deliver(&endpoint).await;
+
+    let event = it.get(&format!("{endpoint}/events/e")).await.body;
+    let outcomes = event["attempts"].as_array().unwrap().iter().map(|attempt| &attempt["outcome"]);
+    assert_eq!(Vec::from_iter(outcomes), ["delivered", "failed", "failed"]);
 }

@@ -62,7 +62,7 @@ impl Service {
     }
 
     /// Whether the archive can have rows that the store has lost without a gap in their numbers.
-    async fn was_set_back(&self, workspace: &WorkspaceId) -> Result<bool, Problem> {
+    pub(super) async fn was_set_back(&self, workspace: &WorkspaceId) -> Result<bool, Problem> {
         let retention_ms = millis(self.policy.archive.unwrap_or_default().retention);
         let status = self.journal_status(workspace).await?;
         Ok(status.is_some_and(|status| status.set_back_ms > status.now_ms.saturating_sub(retention_ms)))

@@ -2,6 +2,8 @@
 //!
 //! The archive knows an event's copies by their numbers, so its answer comes first. The store finds them by the event's id.
 
+use std::cmp::Reverse;
+
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::archive::{Archive, ArchivedEvent};
@@ -196,7 +198,11 @@ impl Service {
             archived = ArchivedEvent { seq: None, state: None, event_type: None, event: None, ..archived };
         }
         let stored_rows = log.rows.len();
-        let attempts = merge_attempts(log.rows, archived.attempts);
+        let mut attempts = merge_attempts(log.rows, archived.attempts);
+        // After a setback, later attempts can have lower numbers than those that the store has lost.
+        if !attempts.is_sorted_by_key(|attempt| Reverse(attempt.at_ms)) && self.was_set_back(workspace).await? {
+            attempts.sort_by_key(|attempt| Reverse(attempt.at_ms));
+        }
         // The archive's rows alone do not show that nothing has followed them.
         let missing_until_ms = if attempts.len() > stored_rows { Some(u64::MAX) } else { log.missing_until_ms };
         let mut stored = StoredRecords { attempts, missing_until_ms, located, ..StoredRecords::default() };
