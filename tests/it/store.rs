@@ -35,6 +35,7 @@ mod differential;
 mod operations;
 mod redis_cost;
 mod redis_damage;
+mod redis_damaged_backlogs;
 mod redis_data;
 mod redis_durability;
 mod redis_encryption;

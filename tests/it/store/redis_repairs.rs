@@ -9,21 +9,21 @@ use super::backends::open_redis;
 use super::redis_data::key;
 use super::store_fixture::{HOUR, StoreFixture, ep, ev, lane, partition_of, ws};
 
-const DROPPED_KEYS: [&str; 4] = ["dropped", "dropped_by_number", "dropped_by_time", "dropped_bodies"];
+pub(super) const DROPPED_KEYS: [&str; 4] = ["dropped", "dropped_by_number", "dropped_by_time", "dropped_bodies"];
 
-async fn store_with(limits: Limits) -> StoreFixture {
+pub(super) async fn store_with(limits: Limits) -> StoreFixture {
     let fixture = StoreFixture::open_with(&open_redis, Policy { limits, ..Policy::default() }).await;
     fixture.create_endpoint("ep_a", 1).await;
     fixture
 }
 
-async fn publish_each(fixture: &StoreFixture, ids: &[&str]) {
+pub(super) async fn publish_each(fixture: &StoreFixture, ids: &[&str]) {
     for id in ids {
         fixture.publish(&[id]).await;
     }
 }
 
-async fn sorted_dropped_ids(fixture: &StoreFixture) -> Vec<String> {
+pub(super) async fn sorted_dropped_ids(fixture: &StoreFixture) -> Vec<String> {
     let mut ids = fixture.dropped_ids("ep_a").await;
     ids.sort();
     ids
@@ -115,23 +115,6 @@ async fn events_that_arrive_after_a_queue_was_shortened_are_all_delivered() {
     fixture.server().cli(&["LTRIM", &key("queue:w/ep_a.1.0"), "0", "1"]).await;
     publish_each(&fixture, &["1", "2", "3"]).await;
     assert_eq!(fixture.deliver_all().await, ["1", "2", "3"]);
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_full_backlog_loses_nothing_while_a_key_for_its_drops_has_the_wrong_type() {
-    for name in DROPPED_KEYS.into_iter().chain(["drops"]) {
-        let fixture = store_with(Limits { backlog_events: 2, ..Limits::default() }).await;
-        let damaged = key(&format!("{name}:w/ep_a"));
-        fixture.server().cli(&["SET", &damaged, "text"]).await;
-        publish_each(&fixture, &["1", "2", "3", "4"]).await;
-        assert!(fixture.store.maintain(partition_of("w"), None).await.unwrap().is_incomplete, "{name}");
-
-        fixture.server().cli(&["DEL", &damaged]).await;
-        fixture.publish(&["5"]).await;
-        assert_eq!(sorted_dropped_ids(&fixture).await, ["1", "2", "3"], "{name}");
-        assert_eq!(fixture.deliver_all().await, ["4", "5"], "{name}");
-    }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -71,7 +71,7 @@ local function discard_some()
   local bytes_min = waiting_bytes() - seeking.BYTES_PER_READ
   local function is_next(event) return event.seq <= discard.last_seq and waiting_bytes() > bytes_min end
   local function has_no_lease(lane) return not is_leased(lane) end
-  count = drop_oldest(endpoint, args.limit, 'discarded', true, is_next, has_no_lease)
+  count = drop_oldest(endpoint.lanes, args.limit, 'discarded', true, is_next, has_no_lease)
   local is_step_full = count == args.limit or waiting_bytes() <= bytes_min
   return count, is_step_full and math.max(0, left - count)
 end

@@ -28,7 +28,7 @@ end
 local function was_delivered(event) return event.seq <= last_seq end
 local function is_any_lane() return true end
 local function delete(lane, is_head) release_body(endpoint.workspace.partition, remove_event(lane, is_head).body_id) end
-removed = removed + remove_oldest(endpoint, limit - removed, was_delivered, is_any_lane, delete)
+removed = removed + remove_oldest(endpoint.lanes, limit - removed, was_delivered, is_any_lane, delete)
 
 local is_unfinished = #dropped_ids > limit
 for _, lane in ipairs(endpoint.lanes) do

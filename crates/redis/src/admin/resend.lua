@@ -9,6 +9,7 @@ local endpoint, partition = endpoints[1], partitions[1]
 local refusal = check_appends(partition, args.expectation)
 if refusal then return refusal end
 count_append(partition)
+check_keys_for_return(endpoint)
 local targets = newest_lanes(endpoint)
 
 local function resend_kept(id)

@@ -83,6 +83,11 @@ local events_max, bytes_max = limits_of(endpoint, args.lends)
 local restored, restored_bytes, by_lane = 0, 0, {}
 
 local function take(entry, event)
+  if restored == 0 then
+    check_keys_for_return(endpoint)
+    call('LLEN', endpoint.drops)
+    for _, lane in ipairs(endpoint.lanes) do call('LLEN', lane.kept) end
+  end
   event.metadata, event.body = remove_from_dropped(endpoint, event.id)
   local drop = make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id)
   -- A miss reads the whole list, so the likely form comes first. A copy that was dropped in format 6 has no mark.

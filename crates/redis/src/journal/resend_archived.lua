@@ -40,6 +40,7 @@ local function is_in_dropped_list(event)
 end
 
 -- This comes before the progress is saved, because it raises an error if the endpoint is damaged.
+check_keys_for_return(endpoint)
 local targets = newest_lanes(endpoint)
 if args.replay then
   if not is_next_replay(endpoint, args.replay) or not has_room() then return archived_reply{} end

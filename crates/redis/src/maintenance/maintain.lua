@@ -36,11 +36,12 @@ local function delete_expired_dropped(endpoint)
   if first_ms then plan(endpoint, first_ms + policy.dropped_retention_ms) end
 end
 
--- Whether the indexes and bodies of the dropped list fit its entries. An entry with a shared body has none of its own.
-local function do_dropped_keys_agree(endpoint)
-  local entries = call('HLEN', endpoint.dropped)
-  return entries == call('ZCARD', endpoint.dropped_by_number) and entries == call('ZCARD', endpoint.dropped_by_time)
-    and entries >= call('HLEN', endpoint.dropped_bodies)
+-- Corrects the record of the dropped list. A list whose keys disagree may be under repair, so it is left alone until a limit
+-- needs its room. An entry with a shared body has none of its own.
+local function repair_dropped(endpoint)
+  local entries, bodies, by_number, by_time = dropped_sizes(endpoint)
+  local do_keys_agree = entries == by_number and entries == by_time and entries >= bodies
+  if do_keys_agree and entries ~= dropped_list(endpoint).events then recount_dropped(endpoint) end
 end
 
 -- Deletes the payloads of a lane's delivered and skipped events.
@@ -234,20 +235,18 @@ local function maintain(endpoint)
   local function is_expired(event)
     if not clock.may_expire then return false end
     if math.max(event.at_ms, list.restored_ms) + policy.backlog_age_ms > now then return false end
-    -- A drop that fails halfway would lose its event.
+    -- Damage would lose the event, which can wait for the repair.
     check_key_types(endpoint)
     return true
   end
   if sum_backlog(endpoint.lanes) > 0 then
-    endpoint.expired_events = drop_oldest(endpoint, rest, 'backlog_age', true, is_expired, may_head_expire)
+    endpoint.expired_events = drop_oldest(endpoint.lanes, rest, 'backlog_age', true, is_expired, may_head_expire)
     rest = rest - endpoint.expired_events
   else
     call('UNLINK', endpoint.resent)
   end
   repair_lanes(endpoint)
-  check_dropped_keys(endpoint)
-  -- A list whose keys disagree may be under repair, so it is left alone until a limit needs its room.
-  if call('HLEN', endpoint.dropped) ~= list.events and do_dropped_keys_agree(endpoint) then recount_dropped(endpoint) end
+  repair_dropped(endpoint)
   if clock.may_expire then
     if list.events > 0 then delete_expired_dropped(endpoint) end
     warn_of_expiring_drops(endpoint)

@@ -31,16 +31,6 @@ local function delete_dropped(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
--- Raises an error if a key of the dropped list has the wrong type. Only the first successful call for an endpoint looks.
-local function check_dropped_keys(endpoint)
-  if endpoint.has_checked_dropped_keys then return end
-  call('HLEN', endpoint.dropped)
-  call('HLEN', endpoint.dropped_bodies)
-  call('ZCARD', endpoint.dropped_by_number)
-  call('ZCARD', endpoint.dropped_by_time)
-  endpoint.has_checked_dropped_keys = true
-end
-
 -- Derives the record of the dropped list from its entries, if something other than Recadero has deleted or restored them.
 -- Returns whether it did. This reads the whole list once, as a restore has done.
 local function recount_dropped(endpoint)
@@ -82,7 +72,6 @@ end
 -- Makes room in the dropped list. The next visit of maintenance reports how often that was needed. Returns false if it has
 -- only corrected the record.
 local function delete_oldest_dropped(endpoint)
-  check_dropped_keys(endpoint)
   if recount_dropped(endpoint) then return false end
   -- If the index was deleted, any entry makes room.
   local id = call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1] or call('HRANDFIELD', endpoint.dropped)
@@ -118,11 +107,14 @@ local function add_dropped(endpoint, event, metadata, body, reason)
   while dropped_list(endpoint).events > policy.dropped_events do delete_oldest_dropped(endpoint) end
 end
 
--- Moves the kept payloads in front of the queue to the list `kept`, so that the head is the first event of the queue.
+-- Moves the kept payloads in front of the queue to the list `kept`, so that the head is the first event of the queue. If that
+-- key has the wrong type, they are deleted, because no limit could drop an event otherwise.
 local function set_kept_aside(lane)
-  if lane.kept_events == 0 then return end
-  for _ = 1, 2 * lane.kept_events do call('LMOVE', lane.queue, lane.kept, 'LEFT', 'RIGHT') end
+  local count = lane.kept_events
+  if count == 0 then return end
   lane.kept_events, lane.changed = 0, true
+  if not is_list(lane.kept) then return delete_oldest(lane.endpoint, lane.queue, count) end
+  for _ = 1, 2 * count do call('LMOVE', lane.queue, lane.kept, 'LEFT', 'RIGHT') end
   local excess = call('LLEN', lane.kept) / 2 - policy.log_payloads
   if excess > 0 then delete_oldest(lane.endpoint, lane.kept, excess) end
 end
@@ -156,13 +148,16 @@ local function journal_drop(endpoint, drop)
 end
 
 -- Drops the head of a lane, or the first event behind its followers. `keep` adds it to the dropped list.
+--
+-- If that list is damaged, the event counts as lost. A refusal would let a backlog fill Redis, or have an exhausted event sent
+-- again and again. Only a discard can wait for the repair.
 local function drop_event(lane, is_head, reason, keep)
-  -- A drop that fails halfway would lose its event.
-  if keep then check_dropped_keys(lane.endpoint) end
+  keep = keep and is_dropped_readable(lane.endpoint)
+  if not keep and reason == 'discarded' then error('a key of the dropped list has the wrong type') end
   local endpoint, event, dropped = lane.endpoint, remove_event(lane, is_head)
   if reason ~= 'discarded' and not is_erased(event) then
     warn_of_drop(endpoint)
-    if reason == 'backlog_events' or reason == 'backlog_age' then warn_of_being_full(endpoint) end
+    if keep and (reason == 'backlog_events' or reason == 'backlog_age') then warn_of_being_full(endpoint) end
     if not keep then count_gone(endpoint, event) end
   end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
@@ -177,6 +172,13 @@ local function drop_event(lane, is_head, reason, keep)
     release_body(endpoint.workspace.partition, event.body_id)
   end
   return event
+end
+
+-- Raises an error if a key that an event needs to wait again has the wrong type. A later error would lose the event.
+local function check_keys_for_return(endpoint)
+  dropped_sizes(endpoint)
+  call('HLEN', endpoint.resent)
+  for _, lane in ipairs(endpoint.lanes) do call('LLEN', lane.queue) end
 end
 
 -- Records in the journal that an event waits again, with the number `seq`.
@@ -199,15 +201,15 @@ end
 -- Names of lanes that lost their last event.
 local emptied_lanes = {}
 
--- Calls `remove(lane, is_head)` for up to `limit` events of an endpoint for which `must_drop` is true, oldest first. Returns how
--- many these are.
-local function remove_oldest(endpoint, limit, must_drop, can_drop_leased, remove)
+-- Calls `remove(lane, is_head)` for up to `limit` events for which `must_drop` is true, oldest first. The lanes belong to one
+-- endpoint. Returns the number of these events.
+local function remove_oldest(some_lanes, limit, must_drop, can_drop_leased, remove)
   if limit <= 0 then return 0 end
   local first, count = {}, 0
-  for _, lane in ipairs(endpoint.lanes) do first[lane] = first_droppable(lane, can_drop_leased) end
+  for _, lane in ipairs(some_lanes) do first[lane] = first_droppable(lane, can_drop_leased) end
   while count < limit do
     local oldest
-    for _, lane in ipairs(endpoint.lanes) do
+    for _, lane in ipairs(some_lanes) do
       local is_older = first[lane] and (not oldest or first[lane].seq < first[oldest].seq)
       if is_older and must_drop(first[lane]) then oldest = lane end
     end
@@ -224,9 +226,9 @@ local function remove_oldest(endpoint, limit, must_drop, can_drop_leased, remove
 end
 
 -- Drops such events, and announces them. Returns how many were dropped.
-local function drop_oldest(endpoint, limit, reason, keep, must_drop, can_drop_leased)
+local function drop_oldest(some_lanes, limit, reason, keep, must_drop, can_drop_leased)
   local function drop(lane, is_head) drop_event(lane, is_head, reason, keep) end
-  local count = remove_oldest(endpoint, limit, must_drop, can_drop_leased, drop)
-  if count > 0 then count_drops(endpoint, reason, count) end
+  local count = remove_oldest(some_lanes, limit, must_drop, can_drop_leased, drop)
+  if count > 0 then count_drops(some_lanes[1].endpoint, reason, count) end
   return count
 end

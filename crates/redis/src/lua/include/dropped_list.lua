@@ -19,6 +19,18 @@ local function resize_dropped_list(endpoint, events, bytes)
   save_dropped_list(endpoint)
 end
 
+-- Returns the number of entries, of bodies, and of ids in each index. Raises an error if a key has the wrong type.
+local function dropped_sizes(endpoint)
+  return call('HLEN', endpoint.dropped), call('HLEN', endpoint.dropped_bodies),
+    call('ZCARD', endpoint.dropped_by_number), call('ZCARD', endpoint.dropped_by_time)
+end
+
+-- Whether the keys of the dropped list have the right types.
+local function is_dropped_readable(endpoint)
+  if endpoint.is_dropped_readable == nil then endpoint.is_dropped_readable = pcall(dropped_sizes, endpoint) end
+  return endpoint.is_dropped_readable
+end
+
 -- Returns how many dropped events are no longer stored, or 0 if a newer event has been delivered. All lanes must be loaded.
 local function gone_events(endpoint)
   local list = dropped_list(endpoint)

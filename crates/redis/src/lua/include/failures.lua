@@ -6,9 +6,7 @@
 -- Drops the head after its last attempt.
 local function drop_head(lane)
   local endpoint = lane.endpoint
-  -- If the dropped list is damaged, the event counts as lost. A refused commit would have it sent again and again.
-  local can_keep = pcall(check_dropped_keys, endpoint)
-  local event = drop_event(lane, true, 'retries', can_keep)
+  local event = drop_event(lane, true, 'retries', true)
   if call('ZCARD', endpoint.workspace.partition.outbox) < policy.outbox_entries then
     local id, restored_ms = 'dropped-' .. endpoint_id(endpoint) .. '-' .. event.seq, dropped_list(endpoint).restored_ms
     -- A restored event can be dropped a second time.

@@ -2,12 +2,8 @@
 --@include dropped release waiting lane_choice
 --@constants METADATA_FROM_BYTES ORIGINAL_SEQ_PREFIX
 
--- Returns the lanes of an endpoint's newest generation. Raises an error if one of its keys for copies has the wrong type,
--- before an event has left the dropped list.
+-- Returns the lanes of an endpoint's newest generation.
 local function newest_lanes(endpoint)
-  check_dropped_keys(endpoint)
-  call('HLEN', endpoint.resent)
-  for _, lane in ipairs(endpoint.lanes) do call('LLEN', lane.queue) end
   local generations = generations_of(endpoint)
   return lanes_by_generation(endpoint)[generations[#generations].number]
 end

@@ -1,0 +1,136 @@
+//! While a key of an endpoint has the wrong type, its limits still bound its backlog, and no event is lost uncounted.
+
+use recadero::store::restore::restore;
+use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::store::StoreError;
+
+use super::backends::open_redis;
+use super::redis_data::key;
+use super::redis_repairs::{DROPPED_KEYS, publish_each, sorted_dropped_ids, store_with};
+use super::store_fixture::{HOUR, SECOND, StoreFixture, ep, partition_of, ws};
+
+/// The size of a body whose id has three digits.
+const BYTES: u64 = 12;
+
+/// Overwrites a key, and keeps what it had for [`undo_damage`].
+async fn damage(fixture: &StoreFixture, name: &str) {
+    let _ = fixture.server().query(&["RENAME", &key(name), "aside"]).await;
+    fixture.server().cli(&["SET", &key(name), "text"]).await;
+}
+
+async fn undo_damage(fixture: &StoreFixture, name: &str) {
+    fixture.server().cli(&["DEL", &key(name)]).await;
+    let _ = fixture.server().query(&["RENAME", "aside", &key(name)]).await;
+}
+
+async fn is_damage_reported(fixture: &StoreFixture) -> bool {
+    fixture.store.maintain(partition_of("w"), None).await.unwrap().is_incomplete
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_beyond_a_limit_count_as_lost_while_the_dropped_list_is_damaged() {
+    let by_events = Limits { backlog_events: 2, ..Limits::default() };
+    let by_bytes = Limits { backlog_bytes: 2 * BYTES, ..Limits::default() };
+    for limits in [by_events, by_bytes] {
+        for name in DROPPED_KEYS.map(|name| format!("{name}:w/ep_a")) {
+            let fixture = store_with(limits.clone()).await;
+            fixture.publish(&["100"]).await;
+            fixture.advance(73 * HOUR);
+            fixture.run_maintenance().await;
+            damage(&fixture, &name).await;
+            publish_each(&fixture, &["101", "102", "103", "104", "105"]).await;
+            assert_eq!(fixture.partition_stats().await.backlog_events, 2, "{name}");
+            assert!(is_damage_reported(&fixture).await, "{name}");
+
+            undo_damage(&fixture, &name).await;
+            assert_eq!(fixture.endpoint("ep_a").await.dropped.gone, 3, "{name}");
+            assert_eq!(fixture.dropped_ids("ep_a").await, ["100"], "{name}");
+            assert_eq!(fixture.deliver_all().await, ["104", "105"], "{name}");
+        }
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_beyond_a_limit_enter_the_dropped_list_while_another_key_is_damaged() {
+    for name in ["drops:w/ep_a", "kept:w/ep_a.1.0", "queue:w/ep_a.1.1"] {
+        let policy = Policy { limits: Limits { backlog_events: 2, ..Limits::default() }, ..Policy::default() };
+        let fixture = StoreFixture::open_with(&open_redis, policy).await;
+        fixture.create_endpoint("ep_a", 2).await;
+        fixture.publish(&["delivered"]).await;
+        fixture.deliver_all().await;
+        damage(&fixture, name).await;
+        publish_each(&fixture, &["1", "2", "3", "4"]).await;
+        assert!(is_damage_reported(&fixture).await, "{name}");
+
+        undo_damage(&fixture, name).await;
+        assert_eq!(sorted_dropped_ids(&fixture).await, ["1", "2"], "{name}");
+        assert_eq!(fixture.deliver_all().await, ["3", "4"], "{name}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_damaged_borrower_gives_back_what_its_readable_parts_have_borrowed() {
+    // Of twelve events, one is in the damaged part and three are within the limit.
+    let borrowed = 8;
+    for name in DROPPED_KEYS.map(|name| format!("{name}:w/ep_a")).into_iter().chain(["queue:w/ep_a.1.1".to_owned()]) {
+        let limits = Limits { backlog_bytes: 3 * BYTES, ..Limits::default() };
+        let policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), limits, ..Policy::default() };
+        let fixture = StoreFixture::open_with(&open_redis, policy).await;
+        fixture.create_endpoint("ep_a", 2).await;
+        fixture.publish(&["100"]).await;
+        fixture.advance(73 * HOUR);
+        fixture.run_maintenance().await;
+        fixture.publish_for_contact("101", 1).await;
+        for id in 102..112 {
+            fixture.publish(&[&id.to_string()]).await;
+        }
+        damage(&fixture, &name).await;
+
+        let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap();
+        let borrower = borrowers().await.remove(0);
+        assert_eq!(borrower.bytes, borrowed * BYTES, "{name}");
+        let evicted = fixture.store.evict_borrowed(&borrower, u64::MAX, 0).await.unwrap();
+        assert_eq!(evicted.dropped + evicted.deleted, borrowed, "{name}");
+        assert_eq!(borrowers().await, [], "{name}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_discard_waits_for_the_repair_of_the_dropped_list() {
+    for name in DROPPED_KEYS.map(|name| format!("{name}:w/ep_a")) {
+        let fixture = store_with(Limits::default()).await;
+        publish_each(&fixture, &["1", "2"]).await;
+        fixture.disable("ep_a").await;
+        let discard = async || fixture.store.enable(&ws("w"), &ep("ep_a"), true).await;
+        damage(&fixture, &name).await;
+        assert!(matches!(discard().await, Err(StoreError::Refused(_))), "{name}");
+
+        undo_damage(&fixture, &name).await;
+        assert_eq!(discard().await.unwrap(), Some(2), "{name}");
+        assert_eq!(sorted_dropped_ids(&fixture).await, ["1", "2"], "{name}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_restore_that_a_damaged_key_refuses_leaves_the_events_in_the_dropped_list() {
+    for name in ["queue:w/ep_a.1.0", "kept:w/ep_a.1.0", "drops:w/ep_a", "dropped_by_time:w/ep_a"] {
+        let fixture = store_with(Limits::default()).await;
+        publish_each(&fixture, &["1", "2"]).await;
+        fixture.disable("ep_a").await;
+        fixture.advance(73 * HOUR);
+        fixture.run_maintenance().await;
+        let restore = async || restore(&*fixture.store, &ws("w"), &ep("ep_a"), SECOND).await;
+        damage(&fixture, name).await;
+        assert!(matches!(restore().await, Err(StoreError::Refused(_))), "{name}");
+
+        undo_damage(&fixture, name).await;
+        assert_eq!(sorted_dropped_ids(&fixture).await, ["1", "2"], "{name}");
+        restore().await.unwrap();
+        assert_eq!(fixture.endpoint("ep_a").await.backlog_events, 2, "{name}");
+    }
+}
