@@ -114,6 +114,16 @@ pub enum SendFailure {
     Postponed(Shortage),
 }
 
+impl SendFailure {
+    /// The store has failed while a notice was being sent. If it has refused, only the data of this notice is damaged.
+    fn of_store(error: StoreError) -> Self {
+        match error {
+            StoreError::Refused(_) => Self::NoticeRefused(error.to_string()),
+            _ => Self::ChannelUnavailable(error.to_string()),
+        }
+    }
+}
+
 /// The result of sending a notice without a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SendResult {

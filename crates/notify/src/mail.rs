@@ -13,7 +13,7 @@ pub use email_body::EmailBody;
 use facts::{Facts, Lost};
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::Store;
+use recadero_core::store::{Store, StoreError};
 use url::Url;
 
 /// Writes the e-mails for notices.
@@ -36,12 +36,7 @@ impl EmailWriter {
     ///
     /// One line for the log, if the store cannot be read.
     pub async fn write(&self, notice: &Notice) -> Result<Option<(Vec<String>, EmailBody)>, String> {
-        let facts = self.read_facts(notice).await?;
-        let to = facts.workspace.as_ref().map(|workspace| workspace.notify.clone()).unwrap_or_default();
-        if to.is_empty() {
-            return Ok(None);
-        }
-        Ok(Some((to, self.body(notice, &facts).await?)))
+        self.email(notice).await.map_err(|error| error.to_string())
     }
 
     /// Writes the text for a notice to a URL.
@@ -50,15 +45,30 @@ impl EmailWriter {
     ///
     /// As for [`EmailWriter::write`].
     pub async fn write_body(&self, notice: &Notice) -> Result<EmailBody, String> {
+        self.text(notice).await.map_err(|error| error.to_string())
+    }
+
+    /// [`Self::write`], with the store's error.
+    pub(crate) async fn email(&self, notice: &Notice) -> Result<Option<(Vec<String>, EmailBody)>, StoreError> {
+        let facts = self.read_facts(notice).await?;
+        let to = facts.workspace.as_ref().map(|workspace| workspace.notify.clone()).unwrap_or_default();
+        if to.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some((to, self.body(notice, &facts).await?)))
+    }
+
+    /// [`Self::write_body`], with the store's error.
+    pub(crate) async fn text(&self, notice: &Notice) -> Result<EmailBody, StoreError> {
         self.body(notice, &self.read_facts(notice).await?).await
     }
 
-    async fn body(&self, notice: &Notice, facts: &Facts) -> Result<EmailBody, String> {
-        let lost = Lost::read(&*self.store, &self.policy, notice, facts).await.map_err(|error| error.to_string())?;
+    async fn body(&self, notice: &Notice, facts: &Facts) -> Result<EmailBody, StoreError> {
+        let lost = Lost::read(&*self.store, &self.policy, notice, facts).await?;
         Ok(EmailBody::with_lost(notice, facts, lost, &self.policy, self.public_url.as_ref()))
     }
 
-    async fn read_facts(&self, notice: &Notice) -> Result<Facts, String> {
-        facts::read(&*self.store, &self.policy, &self.platform, notice).await.map_err(|error| error.to_string())
+    async fn read_facts(&self, notice: &Notice) -> Result<Facts, StoreError> {
+        facts::read(&*self.store, &self.policy, &self.platform, notice).await
     }
 }

@@ -7,7 +7,6 @@ mod transaction;
 
 use async_trait::async_trait;
 use recadero_core::reporting::notice::Notice;
-use recadero_core::store::StoreError;
 
 pub use self::message::Sender;
 use self::progress::Progress;
@@ -29,12 +28,11 @@ pub struct EmailChannel {
 #[async_trait]
 impl NotificationChannel for EmailChannel {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
-        let written = self.writer.write(notice).await.map_err(SendFailure::ChannelUnavailable)?;
+        let written = self.writer.email(notice).await.map_err(SendFailure::of_store)?;
         let Some((to, body)) = written else { return Ok(SendResult::NoRecipients) };
         let mut to: Vec<_> = to.iter().filter_map(|address| message::address(address)).collect();
         let progress = Progress { store: &*self.writer.store, notice };
-        let unavailable = |error: StoreError| SendFailure::ChannelUnavailable(error.to_string());
-        let had_accepted = progress.remove_finished(&mut to).await.map_err(unavailable)?;
+        let had_accepted = progress.remove_finished(&mut to).await.map_err(SendFailure::of_store)?;
         if had_accepted && to.is_empty() {
             return Ok(SendResult::Sent);
         }
@@ -45,7 +43,7 @@ impl NotificationChannel for EmailChannel {
         if is_unconfirmed {
             let detail = format!("{} got the message, but did not confirm it in time", self.relay.address());
             // A server that is always this slow would deliver a copy for each try.
-            if !progress.count_unconfirmed().await.map_err(unavailable)? {
+            if !progress.count_unconfirmed().await.map_err(SendFailure::of_store)? {
                 return Err(SendFailure::ChannelUnavailable(detail));
             }
             let detail = format!("{detail}; it was probably delivered, and is not sent a third time");
@@ -63,7 +61,7 @@ impl NotificationChannel for EmailChannel {
         if let Some(Refusal { detail, .. }) = passing.first() {
             let finished = accepted.iter().map(|it| (it, true)).chain(lasting.iter().map(|it| (&it.address, false)));
             let recording = finished.map(|(address, is_accepted)| progress.finish(address, is_accepted));
-            futures_util::future::try_join_all(recording).await.map_err(unavailable)?;
+            futures_util::future::try_join_all(recording).await.map_err(SendFailure::of_store)?;
             return Err(SendFailure::NoticeRefused(detail.clone()));
         }
         let detail = || lasting.last().map_or("no valid recipient address", |refusal| &refusal.detail).to_owned();

@@ -41,11 +41,10 @@ impl UrlChannel {
 #[async_trait]
 impl NotificationChannel for UrlChannel {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
-        let urls = self.writer.store.notice_urls(&notice.workspace).await;
-        let urls = urls.map_err(|error| SendFailure::ChannelUnavailable(error.to_string()))?;
+        let urls = self.writer.store.notice_urls(&notice.workspace).await.map_err(SendFailure::of_store)?;
         // It may have been removed since.
         let Some(target) = urls.get(&self.channel) else { return Ok(SendResult::NoRecipients) };
-        let text = self.writer.write_body(notice).await.map_err(SendFailure::ChannelUnavailable)?;
+        let text = self.writer.text(notice).await.map_err(SendFailure::of_store)?;
         let post = NoticePost {
             id: notice.id.clone(),
             kind: notice.kind.as_str().to_owned(),

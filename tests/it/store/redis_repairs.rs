@@ -35,7 +35,7 @@ async fn evict_all(fixture: &StoreFixture) {
     fixture.store.evict(&candidate, u64::from(u32::MAX)).await.unwrap();
 }
 
-async fn assert_no_dropped_keys(fixture: &StoreFixture) {
+pub(super) async fn assert_no_dropped_keys(fixture: &StoreFixture) {
     assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 0);
     assert_eq!(fixture.server().cli(&["KEYS", "*:dropped*"]).await, redis::Value::Array(Vec::new()));
 }
@@ -221,12 +221,14 @@ async fn a_dropped_list_that_was_deleted_and_restored_is_counted_again_and_expir
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn relief_does_not_wait_for_borrowed_events_whose_key_was_deleted() {
+async fn relief_does_not_wait_for_borrowed_events_that_were_deleted() {
     for name in ["queue", "dropped"] {
         let limits = Limits { backlog_bytes: 30, ..Limits::default() };
         let policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), limits, ..Policy::default() };
         let fixture = StoreFixture::open_with(&open_redis, policy).await;
         fixture.create_endpoint("ep_a", 1).await;
+        fixture.publish(&["kept"]).await;
+        fixture.deliver_all().await;
         for id in 100..120 {
             fixture.publish(&[&id.to_string()]).await;
         }
@@ -237,7 +239,9 @@ async fn relief_does_not_wait_for_borrowed_events_whose_key_was_deleted() {
         }
         let keys = fixture.server().cli(&["KEYS", &format!("*:{name}:*")]).await;
         let [key]: [String; 1] = redis::from_redis_value(keys).unwrap();
-        fixture.server().cli(&["RENAME", &key, "backup"]).await;
+        fixture.server().cli(&["COPY", &key, "backup"]).await;
+        let deletion: &[&str] = if name == "queue" { &["LTRIM", &key, "0", "1"] } else { &["DEL", &key] };
+        fixture.server().cli(deletion).await;
 
         let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap();
         let evicted = fixture.store.evict_borrowed(&borrowers().await[0], u64::MAX, 0).await;

@@ -62,6 +62,8 @@ end
 
 -- Returns how many events were dropped, and about how many are left if another step has to follow.
 local function discard_some()
+  -- A damaged list would lose the events.
+  dropped_sizes(endpoint)
   local left, oldest, lowest = survey()
   -- Later events would push so many out of the dropped list and the history of drops. Listing them costs ten times as much.
   local unlisted = left - math.max(policy.dropped_events, policy.log_events)

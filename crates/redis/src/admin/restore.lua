@@ -78,7 +78,7 @@ end
 local highest = args.below and '(' .. args.below or '+inf'
 local ids = call('ZREVRANGEBYSCORE', endpoint.dropped_by_number, highest, '-inf', 'WITHSCORES', 'LIMIT', 0, limit)
 local continue_below = #ids == 2 * limit and tonumber(ids[#ids])
-local waiting_events, waiting_bytes = sum_backlog(endpoint.lanes)
+local waiting_events, waiting_bytes = sum_backlog(limited_lanes(endpoint))
 local events_max, bytes_max = limits_of(endpoint, args.lends)
 local restored, restored_bytes, by_lane = 0, 0, {}
 

@@ -20,6 +20,8 @@ if args.retries then
   if has_failed then lane.is_tried, lane.changed = RETRIED_EARLY, true end
 else
   if not has_failed then return false end
+  -- A damaged list would lose the event.
+  dropped_sizes(lane.endpoint)
   drop_event(lane, true, 'discarded', true)
   count_drops(lane.endpoint, 'discarded', 1)
 end

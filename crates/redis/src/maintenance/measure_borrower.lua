@@ -10,11 +10,10 @@ local SAMPLES, SAMPLED_BYTES_MAX = 16, 1048576
 -- What a list needs for an event, besides its metadata and body.
 local ELEMENTS_BYTES = 30
 local endpoint = endpoints[1]
-local limited_lanes, dropped = limited_parts(endpoint)
 
 -- Returns the metadata of the waiting event at this index of all lanes together, and the length of its own stored body.
 local function waiting_at(index)
-  for _, lane in ipairs(limited_lanes) do
+  for _, lane in ipairs(limited_lanes(endpoint)) do
     local count = lane.waiting_events
     if index < count then
       local depth = math.min(count, 2 * SAMPLE_DEPTH_MAX)
@@ -30,6 +29,7 @@ end
 
 -- The same for the dropped list.
 local function dropped_at(index)
+  if not is_dropped_readable(endpoint) then return nil end
   local id = call('ZRANGE', endpoint.dropped_by_number, index, index)[1]
   local entry = id and call('HGET', endpoint.dropped, id)
   if entry then return metadata_of_dropped(entry), call('HSTRLEN', endpoint.dropped_bodies, id) end
@@ -67,7 +67,8 @@ if not exceeds_plain_limits(endpoint) then
   call('SREM', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
   return borrower_reply{}
 end
-local events, bytes = sum_backlog(limited_lanes)
+local events, bytes = sum_backlog(limited_lanes(endpoint))
+local dropped = dropped_list(endpoint)
 local memory = memory_of_events(events, bytes, waiting_at) + memory_of_events(dropped.events, dropped.bytes, dropped_at)
   + 3 * ENTRY_BYTES * dropped.events
 return borrower_reply{events = events, waiting_bytes = bytes, dropped_bytes = dropped.bytes, memory = memory}

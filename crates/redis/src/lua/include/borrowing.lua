@@ -5,25 +5,25 @@
 --@include backlog
 --@constants BORROW_FACTOR
 
--- Returns the lanes and the record of the dropped list that count towards the limits. A queue or dropped list with a key of the
--- wrong type can neither grow nor shrink. It is left out, so that the limits still bound the rest.
-local function limited_parts(endpoint)
+-- Returns the lanes that count towards the limits. If a queue was deleted or has the wrong type, its lane still counts the
+-- events that it had. The other lanes must not lose events for them, and the limits must still bound those lanes.
+local function limited_lanes(endpoint)
   if not endpoint.limited_lanes then
     endpoint.limited_lanes = {}
     for _, lane in ipairs(endpoint.lanes) do
-      if is_list(lane.queue) then table.insert(endpoint.limited_lanes, lane) end
+      if (list_length(lane.queue) or 0) > 0 then table.insert(endpoint.limited_lanes, lane) end
     end
   end
-  return endpoint.limited_lanes, is_dropped_readable(endpoint) and dropped_list(endpoint) or {events = 0, bytes = 0}
+  return endpoint.limited_lanes
 end
 
 local function stored_bytes(endpoint)
-  local limited_lanes, list = limited_parts(endpoint)
-  return select(2, sum_backlog(limited_lanes)) + list.bytes
+  local _, bytes = sum_backlog(limited_lanes(endpoint))
+  return bytes + dropped_list(endpoint).bytes
 end
 
 local function exceeds_plain_limits(endpoint)
-  return sum_backlog(limited_parts(endpoint)) > policy.backlog_events or stored_bytes(endpoint) > policy.backlog_bytes
+  return sum_backlog(limited_lanes(endpoint)) > policy.backlog_events or stored_bytes(endpoint) > policy.backlog_bytes
 end
 
 -- Returns the endpoint's limits on events and bytes. `lends` is whether the caller lets endpoints become borrowers.

@@ -1,7 +1,8 @@
 -- Events that leave a lane without being delivered, and the dropped list.
 --
 -- The hash `dropped` has the record `dropped_event` for each event id, and the hash `dropped_bodies` its body,
--- unless that is shared. The sorted sets `dropped_by_number` and `dropped_by_time` have the ids.
+-- unless that is shared. The sorted sets `dropped_by_number` and `dropped_by_time` have the ids. While one of these keys has the
+-- wrong type, the list takes no event. It can still shrink, or its memory would cost other workspaces their events.
 --
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
 -- `RESENT_DROP_SUFFIX` follows that of a resent copy, whose event may have been delivered.
@@ -9,39 +10,52 @@
 --@records drop requeued
 --@constants ORIGINAL_SEQ_PREFIX RECORDS_COPIES_MARK RESENT_DROP_SUFFIX
 
--- Takes an event out of the dropped list. Returns its metadata and body, or nil.
-local function remove_from_dropped(endpoint, id)
+-- Returns the size of a key, which `command` reads. A key of the wrong type is empty.
+local function size_of(command, key) return tonumber(redis.pcall(command, key)) or 0 end
+
+-- Removes an id from the bodies and indexes of the dropped list, as far as these have the right types.
+local function unlist_dropped(endpoint, id)
+  redis.pcall('HDEL', endpoint.dropped_bodies, id)
+  redis.pcall('ZREM', endpoint.dropped_by_number, id)
+  redis.pcall('ZREM', endpoint.dropped_by_time, id)
+end
+
+-- Takes an event out of the dropped list. Returns its metadata, or nil.
+local function remove_entry(endpoint, id)
   local entry = call('HGET', endpoint.dropped, id)
   if not entry then return nil end
   local metadata = metadata_of_dropped(entry)
-  local body = call('HGET', endpoint.dropped_bodies, id) or ''
   call('HDEL', endpoint.dropped, id)
-  call('HDEL', endpoint.dropped_bodies, id)
-  call('ZREM', endpoint.dropped_by_number, id)
-  call('ZREM', endpoint.dropped_by_time, id)
+  unlist_dropped(endpoint, id)
   local list = dropped_list(endpoint)
   if list.discarded > 0 and read_dropped_event(entry).reason == 'discarded' then list.discarded = list.discarded - 1 end
   resize_dropped_list(endpoint, -1, -read_metadata(metadata).bytes)
-  return metadata, body
+  return metadata
+end
+
+-- The same, and also returns its body.
+local function remove_from_dropped(endpoint, id)
+  local body = call('HGET', endpoint.dropped_bodies, id) or ''
+  return remove_entry(endpoint, id), body
 end
 
 -- Deletes an event of the dropped list.
 local function delete_dropped(endpoint, id)
-  local metadata = remove_from_dropped(endpoint, id)
+  local metadata = remove_entry(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
 -- Derives the record of the dropped list from its entries, if something other than Recadero has deleted or restored them.
 -- Returns whether it did. This reads the whole list once, as a restore has done.
 local function recount_dropped(endpoint)
-  local list, events = dropped_list(endpoint), call('HLEN', endpoint.dropped)
+  local list, events = dropped_list(endpoint), size_of('HLEN', endpoint.dropped)
   if events == list.events then return false end
   local is_restored = events > list.events
   -- Entries that came back without their index would take the room of new events.
-  if is_restored and events > call('ZCARD', endpoint.dropped_by_number) then return false end
+  if is_restored and events > size_of('ZCARD', endpoint.dropped_by_number) then return false end
   if events == 0 then call('UNLINK', endpoint.dropped_bodies, endpoint.dropped_by_number, endpoint.dropped_by_time) end
   local bytes, discarded, oldest_ms = 0, 0, now
-  for _, text in ipairs(call('HVALS', endpoint.dropped)) do
+  for _, text in ipairs(events > 0 and call('HVALS', endpoint.dropped) or {}) do
     local entry = read_dropped_event(text)
     bytes = bytes + read_metadata(entry.metadata).bytes
     if entry.reason == 'discarded' then discarded = discarded + 1 else oldest_ms = math.min(oldest_ms, entry.dropped_ms) end
@@ -52,18 +66,15 @@ local function recount_dropped(endpoint)
   return true
 end
 
--- Removes what is left of an entry that something other than Recadero has deleted.
-local function forget_dropped(endpoint, id)
-  call('HDEL', endpoint.dropped_bodies, id)
-  call('ZREM', endpoint.dropped_by_number, id)
-  call('ZREM', endpoint.dropped_by_time, id)
-  recount_dropped(endpoint)
-end
-
 -- Deletes an event of the dropped list because of a limit.
 local function lose_dropped(endpoint, id, has_expired)
   local text = call('HGET', endpoint.dropped, id)
-  if not text then return forget_dropped(endpoint, id) end
+  if not text then
+    -- Something other than Recadero has deleted the entry.
+    unlist_dropped(endpoint, id)
+    recount_dropped(endpoint)
+    return
+  end
   local entry = read_dropped_event(text)
   delete_dropped(endpoint, id)
   if entry.reason ~= 'discarded' then count_gone(endpoint, read_metadata(entry.metadata), has_expired) end
@@ -73,8 +84,8 @@ end
 -- only corrected the record.
 local function delete_oldest_dropped(endpoint)
   if recount_dropped(endpoint) then return false end
-  -- If the index was deleted, any entry makes room.
-  local id = call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1] or call('HRANDFIELD', endpoint.dropped)
+  -- If the index is deleted or damaged, any entry makes room.
+  local id = redis.pcall('ZRANGE', endpoint.dropped_by_number, 0, 0)[1] or call('HRANDFIELD', endpoint.dropped)
   if not endpoint.is_evicted and call('HEXISTS', endpoint.dropped, id) == 1 then
     local list = dropped_list(endpoint)
     list.overflowed = list.overflowed + 1
@@ -113,7 +124,7 @@ local function set_kept_aside(lane)
   local count = lane.kept_events
   if count == 0 then return end
   lane.kept_events, lane.changed = 0, true
-  if not is_list(lane.kept) then return delete_oldest(lane.endpoint, lane.queue, count) end
+  if not list_length(lane.kept) then return delete_oldest(lane.endpoint, lane.queue, count) end
   for _ = 1, 2 * count do call('LMOVE', lane.queue, lane.kept, 'LEFT', 'RIGHT') end
   local excess = call('LLEN', lane.kept) / 2 - policy.log_payloads
   if excess > 0 then delete_oldest(lane.endpoint, lane.kept, excess) end
@@ -150,10 +161,9 @@ end
 -- Drops the head of a lane, or the first event behind its followers. `keep` adds it to the dropped list.
 --
 -- If that list is damaged, the event counts as lost. A refusal would let a backlog fill Redis, or have an exhausted event sent
--- again and again. Only a discard can wait for the repair.
+-- again and again. Callers that can wait for the repair check the keys first.
 local function drop_event(lane, is_head, reason, keep)
   keep = keep and is_dropped_readable(lane.endpoint)
-  if not keep and reason == 'discarded' then error('a key of the dropped list has the wrong type') end
   local endpoint, event, dropped = lane.endpoint, remove_event(lane, is_head)
   if reason ~= 'discarded' and not is_erased(event) then
     warn_of_drop(endpoint)

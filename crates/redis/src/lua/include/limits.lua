@@ -4,26 +4,26 @@
 -- Removes up to `limit` events, until the endpoint is within both maximums. With `only_borrowed`, what is within the plain
 -- limits stays.
 local function reduce_backlog(endpoint, limit, events_max, bytes_max, only_borrowed)
-  local limited_lanes, list = limited_parts(endpoint)
+  local limited = limited_lanes(endpoint)
   local function never() return false end
   local function always() return true end
   local function exceeds_bytes()
     return stored_bytes(endpoint) > bytes_max and (not only_borrowed or exceeds_plain_limits(endpoint))
   end
   local function can_delete_dropped()
-    return list.events > 0 and (not only_borrowed or stored_bytes(endpoint) > policy.backlog_bytes)
+    return dropped_list(endpoint).events > 0 and (not only_borrowed or stored_bytes(endpoint) > policy.backlog_bytes)
   end
-  local events_before, bytes_before = sum_backlog(limited_lanes), stored_bytes(endpoint)
+  local events_before, bytes_before = sum_backlog(limited), stored_bytes(endpoint)
 
   local for_events =
-    drop_oldest(limited_lanes, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
+    drop_oldest(limited, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
   local deleted = 0
   while for_events + deleted < limit and can_delete_dropped() and exceeds_bytes() do
     if delete_oldest_dropped(endpoint) then deleted = deleted + 1 end
   end
   local for_bytes = 0
   if not can_delete_dropped() then
-    for_bytes = drop_oldest(limited_lanes, limit - for_events - deleted, 'backlog_bytes', false, exceeds_bytes, never)
+    for_bytes = drop_oldest(limited, limit - for_events - deleted, 'backlog_bytes', false, exceeds_bytes, never)
   end
   local freed_bytes = bytes_before - stored_bytes(endpoint)
   set_bounds(endpoint, endpoint.lanes)

@@ -18,8 +18,8 @@ local function is_erased(event) return event.bytes == 0 end
 -- Returns the number of the event with this metadata.
 local function seq_of(metadata) return tonumber(string.match(metadata, METADATA_SEQ)) end
 
--- Whether a key is a list, or does not exist.
-local function is_list(key) return type(redis.pcall('LLEN', key)) == 'number' end
+-- Returns the length of a list, or nil if the key has another type.
+local function list_length(key) return tonumber(redis.pcall('LLEN', key)) end
 
 -- Returns the metadata of a waiting event; the head is the first, 0.
 local function waiting_metadata(lane, index) return call('LINDEX', lane.queue, 2 * (lane.kept_events + index)) end
