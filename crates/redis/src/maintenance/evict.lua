@@ -11,10 +11,11 @@ local endpoint = endpoints[1]
 local may_lose = args.only_borrowed or is_inactive(endpoint) or args.includes_behind and is_behind_or_postponed(endpoint)
 if not may_lose then return trim_reply{} end
 local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
-local gone_before, bytes_before = list.gone, stored_bytes(endpoint)
+local limited = limited_lanes(endpoint)
+local gone_before, bytes_before = list.gone, stored_bytes(endpoint, limited)
 endpoint.is_evicted = true
 local reply = reduce_backlog(endpoint, args.limit, events, bytes_before - args.bytes, args.only_borrowed)
-if args.bytes > 0 and stored_bytes(endpoint) == bytes_before then
+if args.bytes > 0 and stored_bytes(endpoint, limited) == bytes_before then
   -- Relief would wait for events that are not there. Recounting them would be wrong once an operator restores the key.
   for _, lane in ipairs(endpoint.lanes) do
     if not is_complete(lane) then error('a queue has other events than its lane counts; enabling the endpoint recounts them') end

@@ -10,10 +10,11 @@ local SAMPLES, SAMPLED_BYTES_MAX = 16, 1048576
 -- What a list needs for an event, besides its metadata and body.
 local ELEMENTS_BYTES = 30
 local endpoint = endpoints[1]
+local limited = limited_lanes(endpoint)
 
 -- Returns the metadata of the waiting event at this index of all lanes together, and the length of its own stored body.
 local function waiting_at(index)
-  for _, lane in ipairs(limited_lanes(endpoint)) do
+  for _, lane in ipairs(limited) do
     local count = lane.waiting_events
     if index < count then
       local depth = math.min(count, 2 * SAMPLE_DEPTH_MAX)
@@ -62,12 +63,12 @@ local function memory_of_events(events, bytes, event_at)
   return bytes * (missed + (1 - missed) * ratios / math.max(1, weights)) + events * overheads / samples
 end
 
-if not exceeds_plain_limits(endpoint) then
+if not exceeds_plain_limits(endpoint, limited) then
   call('HDEL', endpoint.key, 'borrows')
   call('SREM', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
   return borrower_reply{}
 end
-local events, bytes = sum_backlog(limited_lanes(endpoint))
+local events, bytes = sum_backlog(limited)
 local dropped = dropped_list(endpoint)
 local memory = memory_of_events(events, bytes, waiting_at) + memory_of_events(dropped.events, dropped.bytes, dropped_at)
   + 3 * ENTRY_BYTES * dropped.events

@@ -14,6 +14,7 @@ promises! {
     without_a_known_memory_limit_nothing_is_borrowed,
     only_what_is_needed_and_beyond_the_plain_limits_is_taken_back,
     the_age_limit_stays_and_the_dropped_list_and_restores_have_the_larger_size,
+    a_restore_into_an_empty_lane_can_make_a_borrower,
     evicted_events_do_not_count_as_progress,
     a_forecast_knows_that_a_full_backlog_drops_events,
 }
@@ -80,6 +81,16 @@ async fn the_age_limit_stays_and_the_dropped_list_and_restores_have_the_larger_s
         assert_eq!(fixture.endpoint("ep_a").await.backlog_events, 11);
         assert_eq!(borrowers(&fixture).await[0].bytes, 9 * BYTES);
     }
+}
+
+async fn a_restore_into_an_empty_lane_can_make_a_borrower(open: &Open) {
+    let fixture = with_events(open, policy(2, 1 << 20), 100..110).await;
+    fixture.disable("ep_a").await;
+    fixture.advance(72 * HOUR);
+    fixture.run_maintenance().await;
+    assert_eq!(borrowers(&fixture).await, []);
+    restore(&*fixture.store, &ws("w"), &ep("ep_a"), SECOND).await.expect("restore");
+    assert_eq!(borrowers(&fixture).await[0].bytes, 8 * BYTES);
 }
 
 async fn evicted_events_do_not_count_as_progress(open: &Open) {

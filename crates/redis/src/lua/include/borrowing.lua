@@ -5,25 +5,24 @@
 --@include backlog
 --@constants BORROW_FACTOR
 
--- Returns the lanes that count towards the limits. If a queue was deleted or has the wrong type, its lane still counts the
--- events that it had. The other lanes must not lose events for them, and the limits must still bound those lanes.
+-- Returns the lanes whose events count towards the limits. If a queue was deleted or has the wrong type, its lane still counts
+-- the events that it had. The other lanes must not lose events for them, and the limits must still bound those lanes.
 local function limited_lanes(endpoint)
-  if not endpoint.limited_lanes then
-    endpoint.limited_lanes = {}
-    for _, lane in ipairs(endpoint.lanes) do
-      if (list_length(lane.queue) or 0) > 0 then table.insert(endpoint.limited_lanes, lane) end
-    end
+  local limited = {}
+  for _, lane in ipairs(endpoint.lanes) do
+    if lane.waiting_events > 0 and (list_length(lane.queue) or 0) > 0 then limited[#limited + 1] = lane end
   end
-  return endpoint.limited_lanes
+  return limited
 end
 
-local function stored_bytes(endpoint)
-  local _, bytes = sum_backlog(limited_lanes(endpoint))
+-- Returns the bytes of these lanes and of the dropped list.
+local function stored_bytes(endpoint, limited)
+  local _, bytes = sum_backlog(limited)
   return bytes + dropped_list(endpoint).bytes
 end
 
-local function exceeds_plain_limits(endpoint)
-  return sum_backlog(limited_lanes(endpoint)) > policy.backlog_events or stored_bytes(endpoint) > policy.backlog_bytes
+local function exceeds_plain_limits(endpoint, limited)
+  return sum_backlog(limited) > policy.backlog_events or stored_bytes(endpoint, limited) > policy.backlog_bytes
 end
 
 -- Returns the endpoint's limits on events and bytes. `lends` is whether the caller lets endpoints become borrowers.
@@ -33,7 +32,7 @@ local function limits_of(endpoint, lends)
 end
 
 local function borrow_if_needed(endpoint, lends)
-  if not lends or not exceeds_plain_limits(endpoint) then return end
+  if not lends or not exceeds_plain_limits(endpoint, limited_lanes(endpoint)) then return end
   call('SADD', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
   call('HSET', endpoint.key, 'borrows', '1')
 end

@@ -8,12 +8,12 @@ local function reduce_backlog(endpoint, limit, events_max, bytes_max, only_borro
   local function never() return false end
   local function always() return true end
   local function exceeds_bytes()
-    return stored_bytes(endpoint) > bytes_max and (not only_borrowed or exceeds_plain_limits(endpoint))
+    return stored_bytes(endpoint, limited) > bytes_max and (not only_borrowed or exceeds_plain_limits(endpoint, limited))
   end
   local function can_delete_dropped()
-    return dropped_list(endpoint).events > 0 and (not only_borrowed or stored_bytes(endpoint) > policy.backlog_bytes)
+    return dropped_list(endpoint).events > 0 and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)
   end
-  local events_before, bytes_before = sum_backlog(limited), stored_bytes(endpoint)
+  local events_before, bytes_before = sum_backlog(limited), stored_bytes(endpoint, limited)
 
   local for_events =
     drop_oldest(limited, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
@@ -25,7 +25,7 @@ local function reduce_backlog(endpoint, limit, events_max, bytes_max, only_borro
   if not can_delete_dropped() then
     for_bytes = drop_oldest(limited, limit - for_events - deleted, 'backlog_bytes', false, exceeds_bytes, never)
   end
-  local freed_bytes = bytes_before - stored_bytes(endpoint)
+  local freed_bytes = bytes_before - stored_bytes(endpoint, limited)
   set_bounds(endpoint, endpoint.lanes)
   save_and_release()
   return trim_reply{
