@@ -303,12 +303,11 @@ async fn a_few_large_events_count_for_a_borrower_even_if_redis_does_not_tell_its
     let borrower = fixture.store.borrowers(&[partition_of("w")]).await.unwrap().remove(0);
     assert!((6_000_000..11_000_000).contains(&borrower.memory), "{borrower:?}");
 
+    let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap().len();
+    fixture.server().cli(&["LTRIM", &key("queue:w/ep_a.1.0"), "0", "399"]).await;
+    assert_eq!(borrowers().await, 1, "a damaged lane hides no borrower");
     fixture.server().cli(&["DEL", &key("queue:w/ep_a.1.0")]).await;
-    assert_eq!(
-        fixture.store.borrowers(&[partition_of("w")]).await.unwrap().len(),
-        1,
-        "a damaged lane hides no borrower"
-    );
+    assert_eq!(borrowers().await, 0, "deleted events borrow nothing");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
