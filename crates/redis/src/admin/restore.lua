@@ -82,12 +82,15 @@ local waiting_events, waiting_bytes = sum_backlog(limited_lanes(endpoint))
 local events_max, bytes_max = limits_of(endpoint, args.lends)
 local restored, restored_bytes, by_lane = 0, 0, {}
 
+-- Unlike a resend, a restore also changes the history of drops and the kept payloads.
+local function check_keys_for_restore()
+  check_keys_for_return(endpoint)
+  call('LLEN', endpoint.drops)
+  for _, lane in ipairs(endpoint.lanes) do call('LLEN', lane.kept) end
+end
+
 local function take(entry, event)
-  if restored == 0 then
-    check_keys_for_return(endpoint)
-    call('LLEN', endpoint.drops)
-    for _, lane in ipairs(endpoint.lanes) do call('LLEN', lane.kept) end
-  end
+  if restored == 0 then check_keys_for_restore() end
   event.metadata, event.body = remove_from_dropped(endpoint, event.id)
   local drop = make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id)
   -- A miss reads the whole list, so the likely form comes first. A copy that was dropped in format 6 has no mark.
@@ -135,7 +138,7 @@ if not only_counts then
   end
   if continue_below then end_recovery(endpoint) end
   save_and_release()
-  if restored > 0 then borrow_if_needed(endpoint, args.lends) end
+  if restored > 0 and args.lends then borrow_if_needed(endpoint, limited_lanes(endpoint)) end
 end
 if continue_below then return restore_reply{restored = restored, continue_below = continue_below} end
 return restore_reply{restored = restored, gone = gone_events(endpoint)}

@@ -14,7 +14,7 @@ local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
 local limited = limited_lanes(endpoint)
 local gone_before, bytes_before = list.gone, stored_bytes(endpoint, limited)
 endpoint.is_evicted = true
-local reply = reduce_backlog(endpoint, args.limit, events, bytes_before - args.bytes, args.only_borrowed)
+local reply = reduce_backlog(endpoint, limited, args.limit, events, bytes_before - args.bytes, args.only_borrowed)
 if args.bytes > 0 and stored_bytes(endpoint, limited) == bytes_before then
   -- Relief would wait for events that are not there. Recounting them would be wrong once an operator restores the key.
   for _, lane in ipairs(endpoint.lanes) do

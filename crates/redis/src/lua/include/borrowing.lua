@@ -10,7 +10,7 @@
 local function limited_lanes(endpoint)
   local limited = {}
   for _, lane in ipairs(endpoint.lanes) do
-    if lane.waiting_events > 0 and (list_length(lane.queue) or 0) > 0 then limited[#limited + 1] = lane end
+    if lane.waiting_events > 0 and (size_of('LLEN', lane.queue) or 0) > 0 then limited[#limited + 1] = lane end
   end
   return limited
 end
@@ -31,8 +31,8 @@ local function limits_of(endpoint, lends)
   return factor * policy.backlog_events, factor * policy.backlog_bytes
 end
 
-local function borrow_if_needed(endpoint, lends)
-  if not lends or not exceeds_plain_limits(endpoint, limited_lanes(endpoint)) then return end
+local function borrow_if_needed(endpoint, limited)
+  if not exceeds_plain_limits(endpoint, limited) then return end
   call('SADD', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
   call('HSET', endpoint.key, 'borrows', '1')
 end

@@ -10,9 +10,6 @@
 --@records drop requeued
 --@constants ORIGINAL_SEQ_PREFIX RECORDS_COPIES_MARK RESENT_DROP_SUFFIX
 
--- Returns the size of a key, which `command` reads. A key of the wrong type is empty.
-local function size_of(command, key) return tonumber(redis.pcall(command, key)) or 0 end
-
 -- Removes an id from the bodies and indexes of the dropped list, as far as these have the right types.
 local function unlist_dropped(endpoint, id)
   redis.pcall('HDEL', endpoint.dropped_bodies, id)
@@ -48,11 +45,11 @@ end
 -- Derives the record of the dropped list from its entries, if something other than Recadero has deleted or restored them.
 -- Returns whether it did. This reads the whole list once, as a restore has done.
 local function recount_dropped(endpoint)
-  local list, events = dropped_list(endpoint), size_of('HLEN', endpoint.dropped)
+  local list, events = dropped_list(endpoint), size_of('HLEN', endpoint.dropped) or 0
   if events == list.events then return false end
   local is_restored = events > list.events
   -- Entries that came back without their index would take the room of new events.
-  if is_restored and events > size_of('ZCARD', endpoint.dropped_by_number) then return false end
+  if is_restored and events > (size_of('ZCARD', endpoint.dropped_by_number) or 0) then return false end
   if events == 0 then call('UNLINK', endpoint.dropped_bodies, endpoint.dropped_by_number, endpoint.dropped_by_time) end
   local bytes, discarded, oldest_ms = 0, 0, now
   for _, text in ipairs(events > 0 and call('HVALS', endpoint.dropped) or {}) do
@@ -124,7 +121,7 @@ local function set_kept_aside(lane)
   local count = lane.kept_events
   if count == 0 then return end
   lane.kept_events, lane.changed = 0, true
-  if not list_length(lane.kept) then return delete_oldest(lane.endpoint, lane.queue, count) end
+  if not size_of('LLEN', lane.kept) then return delete_oldest(lane.endpoint, lane.queue, count) end
   for _ = 1, 2 * count do call('LMOVE', lane.queue, lane.kept, 'LEFT', 'RIGHT') end
   local excess = call('LLEN', lane.kept) / 2 - policy.log_payloads
   if excess > 0 then delete_oldest(lane.endpoint, lane.kept, excess) end

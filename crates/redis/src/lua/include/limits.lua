@@ -1,10 +1,9 @@
 -- Reduces the backlog and the dropped list of an endpoint.
 --@include dropped backlog borrowing release
 
--- Removes up to `limit` events, until the endpoint is within both maximums. With `only_borrowed`, what is within the plain
--- limits stays.
-local function reduce_backlog(endpoint, limit, events_max, bytes_max, only_borrowed)
-  local limited = limited_lanes(endpoint)
+-- Removes up to `limit` events, until the endpoint is within both maximums. `limited` is the result of `limited_lanes`. With
+-- `only_borrowed`, what is within the plain limits stays.
+local function reduce_backlog(endpoint, limited, limit, events_max, bytes_max, only_borrowed)
   local function never() return false end
   local function always() return true end
   local function exceeds_bytes()

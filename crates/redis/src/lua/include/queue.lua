@@ -18,8 +18,8 @@ local function is_erased(event) return event.bytes == 0 end
 -- Returns the number of the event with this metadata.
 local function seq_of(metadata) return tonumber(string.match(metadata, METADATA_SEQ)) end
 
--- Returns the length of a list, or nil if the key has another type.
-local function list_length(key) return tonumber(redis.pcall('LLEN', key)) end
+-- Returns the size of a key, which `command` reads, or nil if the key has the wrong type.
+local function size_of(command, key) return tonumber(redis.pcall(command, key)) end
 
 -- Returns the metadata of a waiting event; the head is the first, 0.
 local function waiting_metadata(lane, index) return call('LINDEX', lane.queue, 2 * (lane.kept_events + index)) end
