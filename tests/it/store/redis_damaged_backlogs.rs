@@ -138,6 +138,25 @@ async fn a_discard_and_a_skip_wait_for_the_repair_of_the_dropped_list() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_discard_of_more_than_the_dropped_list_holds_waits_for_its_repair_too() {
+    let ids: Vec<_> = (100..400).map(|id| id.to_string()).collect();
+    for name in DROPPED_KEYS.map(|name| format!("{name}:w/ep_a")) {
+        let fixture = store_with(Limits { dropped_events: 2, log_events: 2, ..Limits::default() }).await;
+        fixture.publish(&ids.iter().map(String::as_str).collect::<Vec<_>>()).await;
+        fixture.disable("ep_a").await;
+        let discard = async || fixture.store.enable(&ws("w"), &ep("ep_a"), true).await;
+        damage(&fixture, &name).await;
+        assert!(matches!(discard().await, Err(StoreError::Refused(_))), "{name}");
+        assert_eq!(fixture.partition_stats().await.backlog_events, 300, "{name}");
+
+        undo_damage(&fixture, &name).await;
+        assert_eq!(discard().await.unwrap(), Some(300), "{name}");
+        assert_eq!(sorted_dropped_ids(&fixture).await, ["398", "399"], "{name}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_notice_about_a_damaged_endpoint_does_not_pause_its_channel() {
     let fixture = store_with(Limits::default()).await;
     fixture.disable("ep_a").await;
