@@ -8,10 +8,11 @@ use recadero_redis::{Adoption, Survey};
 use crate::config::StoreSettings;
 
 /// What lost data can have undone, with the entries of the audit log that record it.
-const TO_REPEAT: [(&str, &[AuditAction]); 4] = [
+const TO_REPEAT: [(&str, &[AuditAction]); 5] = [
     ("erasures of contacts", &[AuditAction::ContactErased]),
     ("deletions", &[AuditAction::WorkspaceDeleted, AuditAction::EndpointDeleted]),
     ("rotations of secrets", &[AuditAction::SecretRotated, AuditAction::SecretRotationFinished]),
+    ("disabling and enabling", &[AuditAction::EndpointDisabled, AuditAction::EndpointEnabled]),
     ("other changes", &[AuditAction::WorkspaceChanged, AuditAction::EndpointCreated, AuditAction::EndpointChanged]),
 ];
 

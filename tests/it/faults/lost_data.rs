@@ -203,7 +203,8 @@ async fn an_older_backup_waits_for_adopt_which_ends_all_tokens_and_uses_no_seque
     site.assert_waits().await;
 
     let output = site.command(&["adopt"]).await;
-    for part in ["4 workspaces with 4 endpoints", "last in use at 20", "recadero.outcomes", "audit.contact_erased"] {
+    let to_repeat = ["recadero.outcomes", "audit.contact_erased", "audit.endpoint_disabled"];
+    for part in ["4 workspaces with 4 endpoints", "last in use at 20"].into_iter().chain(to_repeat) {
         assert!(output.contains(part), "{output}");
     }
     let ledger = joined([before_backup, after_backup, traffic.stop().await]);
