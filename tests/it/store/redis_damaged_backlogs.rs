@@ -4,6 +4,7 @@ use recadero::notify::mail::EmailWriter;
 use recadero::notify::smtp::{EmailChannel, Sender, SmtpRelay};
 use recadero::notify::{NotificationChannel, SendFailure};
 use recadero::store::restore::restore;
+use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::policy::{Limits, Policy};
 use recadero_core::store::StoreError;
 use recadero_core::store::records::Unblock;
@@ -96,6 +97,27 @@ async fn a_damaged_borrower_gives_back_its_dropped_list_and_what_its_other_lanes
         fixture.server().cli(&["DEL", &key(&name)]).await;
         assert_no_dropped_keys(&fixture).await;
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_borrower_of_a_damaged_workspace_gives_back_what_it_has_borrowed_and_its_owner_is_told() {
+    let limits = Limits { backlog_events: 2, ..Limits::default() };
+    let policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), limits, ..Policy::default() };
+    let fixture = StoreFixture::open_with(&open_redis, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    publish_each(&fixture, &["101", "102", "103", "104", "105"]).await;
+    fixture.settle_notices().await;
+    damage(&fixture, "workspace:w").await;
+
+    let borrower = fixture.store.borrowers(&[partition_of("w")]).await.unwrap().remove(0);
+    let evicted = fixture.store.evict_borrowed(&borrower, u64::MAX, 0).await.unwrap();
+    assert_eq!(evicted.dropped, 3);
+
+    undo_damage(&fixture, "workspace:w").await;
+    assert!(fixture.notices().await.iter().any(|leased| leased.channel == Channel::Mail));
+    assert_eq!(fixture.endpoint("ep_a").await.dropped.gone, 3);
+    assert_eq!(fixture.deliver_all().await, ["104", "105"]);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

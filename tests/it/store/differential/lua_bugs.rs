@@ -192,7 +192,7 @@ const BUGS: &[Bug] = &[
     ),
     (104, "count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
-    (61, "call('HEXISTS', endpoint.workspace.key, NOTICE_URL_PREFIX .. channel) == 1)", "true)"),
+    (61, "has_notice_url(endpoint.workspace, channel))", "true)"),
     // dropped events and kept payloads
     (
         61,

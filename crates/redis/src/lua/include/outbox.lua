@@ -37,6 +37,11 @@ local function queue_state_change(endpoint, member, due_ms)
   call('ZADD', partition.outbox, due_ms, member)
 end
 
+-- A damaged workspace has no URLs. An error would interrupt an eviction, whose memory other workspaces would then have to free.
+local function has_notice_url(workspace, channel)
+  return redis.pcall('HEXISTS', workspace.key, NOTICE_URL_PREFIX .. channel) == 1
+end
+
 -- Records a notice. If it is recorded already, it is sent again and keeps its place in the order.
 local function record_notice(id, kind, endpoint, event, reason, count, due_ms)
   local partition = endpoint.workspace.partition
@@ -54,8 +59,7 @@ local function record_notice(id, kind, endpoint, event, reason, count, due_ms)
   end
   local is_for_people = kind == 'endpoint.disabled' or kind == 'endpoint.warning' or reason == 'recovered'
   for _, channel in ipairs(PEOPLE_CHANNELS) do
-    if is_for_people and (channel == MAIL_CHANNEL
-      or call('HEXISTS', endpoint.workspace.key, NOTICE_URL_PREFIX .. channel) == 1) then
+    if is_for_people and (channel == MAIL_CHANNEL or has_notice_url(endpoint.workspace, channel)) then
       call('ZADD', partition.outbox, due_ms, make_outbox_member(number, id, channel))
     elseif recorded then
       call('ZREM', partition.outbox, make_outbox_member(number, id, channel))
