@@ -115,7 +115,8 @@ async fn a_borrower_of_a_damaged_workspace_gives_back_what_it_has_borrowed_and_i
     assert_eq!(evicted.dropped, 3);
 
     undo_damage(&fixture, "workspace:w").await;
-    assert!(fixture.notices().await.iter().any(|leased| leased.channel == Channel::Mail));
+    let channels: Vec<_> = fixture.notices().await.iter().map(|leased| leased.channel).collect();
+    assert!(Channel::WITH_URL.iter().chain([&Channel::Mail]).all(|it| channels.contains(it)), "{channels:?}");
     assert_eq!(fixture.endpoint("ep_a").await.dropped.gone, 3);
     assert_eq!(fixture.deliver_all().await, ["104", "105"]);
 }

@@ -192,7 +192,7 @@ const BUGS: &[Bug] = &[
     ),
     (104, "count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
-    (61, "has_notice_url(endpoint.workspace, channel))", "true)"),
+    (61, "may_have_notice_url(endpoint.workspace, channel))", "true)"),
     // dropped events and kept payloads
     (
         61,

@@ -37,9 +37,10 @@ local function queue_state_change(endpoint, member, due_ms)
   call('ZADD', partition.outbox, due_ms, member)
 end
 
--- A damaged workspace has no URLs. An error would interrupt an eviction, whose memory other workspaces would then have to free.
-local function has_notice_url(workspace, channel)
-  return redis.pcall('HEXISTS', workspace.key, NOTICE_URL_PREFIX .. channel) == 1
+-- A damaged workspace may have any URL once it is repaired. An error would interrupt an eviction, and other workspaces would
+-- then have to free the memory.
+local function may_have_notice_url(workspace, channel)
+  return redis.pcall('HEXISTS', workspace.key, NOTICE_URL_PREFIX .. channel) ~= 0
 end
 
 -- Records a notice. If it is recorded already, it is sent again and keeps its place in the order.
@@ -59,7 +60,7 @@ local function record_notice(id, kind, endpoint, event, reason, count, due_ms)
   end
   local is_for_people = kind == 'endpoint.disabled' or kind == 'endpoint.warning' or reason == 'recovered'
   for _, channel in ipairs(PEOPLE_CHANNELS) do
-    if is_for_people and (channel == MAIL_CHANNEL or has_notice_url(endpoint.workspace, channel)) then
+    if is_for_people and (channel == MAIL_CHANNEL or may_have_notice_url(endpoint.workspace, channel)) then
       call('ZADD', partition.outbox, due_ms, make_outbox_member(number, id, channel))
     elseif recorded then
       call('ZREM', partition.outbox, make_outbox_member(number, id, channel))
