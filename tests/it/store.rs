@@ -36,6 +36,7 @@ mod operations;
 mod redis_cost;
 mod redis_damage;
 mod redis_damaged_backlogs;
+mod redis_damaged_borrowers;
 mod redis_data;
 mod redis_durability;
 mod redis_encryption;

@@ -69,7 +69,7 @@ impl MaintenanceStore for RedisStore {
     }
 
     async fn may_borrow(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
-        Ok(self.lends_to(workspace).await? || self.is_borrower(workspace, endpoint).await?)
+        Ok(self.lends_to(workspace).await? || self.borrower_generations(workspace, endpoint).await?.is_some())
     }
 
     async fn borrowers(&self, partitions: &[Partition]) -> Result<Vec<Borrower>> {
@@ -77,13 +77,7 @@ impl MaintenanceStore for RedisStore {
     }
 
     async fn evict_borrowed(&self, borrower: &Borrower, bytes: u64, used_min: u64) -> Result<Evicted> {
-        let evict = async {
-            let (used, _) = self.memory_at(self.partition(&borrower.workspace)).await?;
-            let bytes = bytes.min(borrower.bytes_for(used.saturating_sub(used_min)));
-            let evict = Evict { limit: DROPS_PER_STEP, bytes, includes_behind: false, only_borrowed: true };
-            self.run_eviction(&borrower.workspace, &borrower.endpoint, &evict).await
-        };
-        self.timed(StoreOperation::Evict, evict).await
+        self.timed(StoreOperation::Evict, self.take_back(borrower, bytes, used_min)).await
     }
 
     async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
@@ -132,19 +126,24 @@ impl RedisStore {
                 return Ok(Evicted::default());
             }
             let evict = Evict { limit: DROPS_PER_STEP, bytes, includes_behind, only_borrowed: false };
-            self.run_eviction(workspace, endpoint, &evict).await
+            Ok(self.run_eviction(workspace, endpoint, &evict).await?.unwrap_or_default())
         };
         self.timed(StoreOperation::Evict, evict).await
     }
 
-    async fn run_eviction(&self, workspace: &WorkspaceId, endpoint: &EndpointId, evict: &Evict) -> Result<Evicted> {
-        let Some(reply) = self.run_on_lanes(workspace, endpoint, evict).await? else { return Ok(Evicted::default()) };
-        Ok(Evicted {
+    /// Returns `None` if the endpoint does not exist.
+    async fn run_eviction(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        evict: &Evict,
+    ) -> Result<Option<Evicted>> {
+        Ok(self.run_on_lanes(workspace, endpoint, evict).await?.map(|reply| Evicted {
             freed_bytes: reply.freed_bytes,
             dropped: reply.for_bytes,
             ready: reply.ready,
             deleted: reply.deleted,
-        })
+        }))
     }
 
     /// The bytes that the node of a partition uses, and its limit. Both are 0 if it does not show its memory.
@@ -162,13 +161,18 @@ impl RedisStore {
         Ok(excess > 0 || usage.1 == 0 && self.connections.is_one_server())
     }
 
-    /// The endpoints that partitions have in their set of this name.
-    pub(super) async fn endpoints_in_sets(&self, partitions: &[Partition], set: &str) -> Result<Vec<EndpointPath>> {
+    /// The endpoints that a command lists in each partition's key of this name.
+    pub(super) async fn endpoints_in(
+        &self,
+        partitions: &[Partition],
+        command: &str,
+        key: &str,
+    ) -> Result<Vec<EndpointPath>> {
         let mut endpoints = Vec::new();
         for partitions in self.call_groups(partitions, |partition| *partition) {
             let mut commands = Pipeline::with_capacity(partitions.len());
             for partition in partitions {
-                commands.cmd("SMEMBERS").arg(self.keys.of_partition(*partition, set));
+                commands.cmd(command).arg(self.keys.of_partition(*partition, key));
             }
             for paths in self.connections.send_all(&commands).await? {
                 for path in array(paths)? {

@@ -30,7 +30,7 @@ impl ReplayStore for RedisStore {
     }
 
     async fn replaying(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>> {
-        self.timed(StoreOperation::Replaying, self.endpoints_in_sets(partitions, "replaying")).await
+        self.timed(StoreOperation::Replaying, self.endpoints_in(partitions, "SMEMBERS", "replaying")).await
     }
 
     async fn resendable(

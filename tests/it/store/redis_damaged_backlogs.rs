@@ -15,15 +15,15 @@ use super::redis_repairs::{DROPPED_KEYS, assert_no_dropped_keys, publish_each, s
 use super::store_fixture::{HOUR, SECOND, StoreFixture, ep, ev, lane, partition_of, ws};
 
 /// The size of a body whose id has three digits.
-const BYTES: u64 = 12;
+pub(super) const BYTES: u64 = 12;
 
 /// Overwrites a key, and keeps what it had for [`undo_damage`].
-async fn damage(fixture: &StoreFixture, name: &str) {
+pub(super) async fn damage(fixture: &StoreFixture, name: &str) {
     let _ = fixture.server().query(&["RENAME", &key(name), "aside"]).await;
     fixture.server().cli(&["SET", &key(name), "text"]).await;
 }
 
-async fn undo_damage(fixture: &StoreFixture, name: &str) {
+pub(super) async fn undo_damage(fixture: &StoreFixture, name: &str) {
     fixture.server().cli(&["DEL", &key(name)]).await;
     let _ = fixture.server().query(&["RENAME", "aside", &key(name)]).await;
 }

@@ -6,7 +6,7 @@
 --@keys workspace key configs failures
 --@keys endpoint key failures
 --@include endpoint_state backlog token_generation partial_events routing external_ids erasures
---@records deleted_endpoint generation_list
+--@records deleted_endpoint
 --@constants URL_CHANNELS NOTICE_URL_PREFIX ERASED_WORKSPACE
 local workspace = workspaces[1]
 if not is_routing_unchanged(workspace.key, args.routing) then return delete_reply{has_routing_changed = true} end
@@ -24,12 +24,10 @@ local function delete_endpoint(endpoint)
   count_endpoint(workspace, endpoint.is_enabled, -1)
   count_inactive_backlog(endpoint, false, 0)
   count_waiting(endpoint, -waiting)
-  local fields = call('HMGET', endpoint.key, 'ended_generations', 'generations')
-  local generations = (fields[1] or '') .. read_generation_list(fields[2]).generations
-  call('HSET', partition.purging, path, make_deleted_endpoint(endpoint.shares_bodies, generations))
+  call('HSET', partition.purging, path, make_deleted_endpoint(endpoint.shares_bodies, stored_generations(endpoint)))
   call('SREM', partition.releasing, path)
   call('SREM', partition.replaying, path)
-  call('SREM', partition.borrowers, path)
+  call('HDEL', partition.borrowers, path)
   call('ZREM', partition.disabled, path)
   forget_visits(partition, path)
   call('HDEL', workspace.configs, endpoint_id(endpoint))

@@ -4,7 +4,7 @@
 -- and endpoints that need more are left to the end, which loads them into a frame.
 --
 --@keys partition key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4 journal visits
---@keys partition ids_0 ids_1 ids_2 ids_3 ids_4
+--@keys partition ids_0 ids_1 ids_2 ids_3 ids_4 borrowers
 --@keys workspace key configs
 --@keys endpoint key
 --@keys lane queue
@@ -320,7 +320,8 @@ end
 -- The bounds of the backlogs only ever increase. Where one exceeds a limit, all lanes are counted.
 local function exceeds_limits(endpoint)
   local exceeds_plain = endpoint.events_bound > policy.backlog_events or endpoint.bytes_bound > policy.backlog_bytes
-  if not exceeds_plain or call('HEXISTS', endpoint.key, 'borrows') == 0 then return exceeds_plain end
+  if not exceeds_plain then return false end
+  if redis.pcall('HEXISTS', endpoint.workspace.partition.borrowers, endpoint_path(endpoint)) ~= 1 then return true end
   return endpoint.events_bound > BORROW_FACTOR * policy.backlog_events
     or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes
 end

@@ -1,4 +1,5 @@
-//! Decides whether endpoints may [borrow](recadero_core::memory_pressure::borrowing) memory, and measures those that do.
+//! Decides whether endpoints may [borrow](recadero_core::memory_pressure::borrowing) memory, measures those that do, and
+//! takes it back.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -6,16 +7,18 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::memory_pressure::borrowing::{Borrower, borrowed_bytes};
+use recadero_core::memory_pressure::borrowing::{Borrower, DROPS_PER_STEP, borrowed_bytes};
 use recadero_core::memory_pressure::relief::scale;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::format::FORMAT_BORROWING;
+use recadero_core::store::maintenance::Evicted;
 use recadero_core::store::{Result, StoreError};
 
 use super::EndpointPath;
-use super::scripts::{BorrowerReply, MeasureBorrower};
+use super::scripts::{BorrowerReply, Evict, EvictUnreadable, MeasureBorrower, UnreadableReply};
 use crate::RedisStore;
-use crate::reply::number;
+use crate::generations::{Generations, parse_list};
+use crate::reply::optional_string;
 
 /// How long a reading of the memory limit is used. An endpoint that stands at its limit needs one for each append.
 const READING_AGE_MAX: Duration = Duration::from_secs(1);
@@ -49,11 +52,16 @@ impl RedisStore {
         (self.clock.monotonic() < read_at + READING_AGE_MAX).then_some(has_limit)
     }
 
-    pub(super) async fn is_borrower(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
-        let mut command = redis::cmd("SISMEMBER");
+    /// The lane generations with which an endpoint is listed as a borrower, or `None` if it is not one.
+    pub(super) async fn borrower_generations(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+    ) -> Result<Option<String>> {
+        let mut command = redis::cmd("HGET");
         command.arg(self.keys.of_partition(self.partition(workspace), "borrowers"));
         command.arg(format!("{workspace}/{endpoint}"));
-        Ok(number(self.connections.send(&command).await?)? > 0)
+        optional_string(self.connections.send(&command).await?)
     }
 
     pub(super) async fn measure_borrowers(&self, partitions: &[Partition]) -> Result<Vec<Borrower>> {
@@ -61,7 +69,7 @@ impl RedisStore {
         let listed = self.list_borrowers(partitions, &omissions).await?;
         let mut borrowers = Vec::new();
         for paths in listed.chunks(MEASURED_AT_ONCE) {
-            let calls: Vec<_> = paths.iter().map(|path| self.measure_borrower(path)).collect();
+            let calls: Vec<_> = paths.iter().map(|path| self.measure_borrower(path, &omissions)).collect();
             let results = join_all(calls).await;
             for (result, (workspace, endpoint)) in results.into_iter().zip(paths) {
                 let part = || StorePart::Endpoint(workspace.clone(), endpoint.clone());
@@ -73,23 +81,81 @@ impl RedisStore {
     }
 
     async fn list_borrowers(&self, partitions: &[Partition], omissions: &Omissions) -> Result<Vec<EndpointPath>> {
-        match self.endpoints_in_sets(partitions, "borrowers").await {
+        match self.endpoints_in(partitions, "HKEYS", "borrowers").await {
             Err(StoreError::Refused(_)) => {}
             listed => return listed,
         }
         let mut listed = Vec::new();
         for one in partitions.chunks(1) {
-            let result = self.endpoints_in_sets(one, "borrowers").await;
+            let result = self.endpoints_in(one, "HKEYS", "borrowers").await;
             listed.extend(omissions.unless_damaged(result, || StorePart::Partition(one[0]))?.unwrap_or_default());
         }
         Ok(listed)
     }
 
-    async fn measure_borrower(&self, (workspace, endpoint): &EndpointPath) -> Result<Option<Borrower>> {
-        let Some(reply) = self.run_on_lanes(workspace, endpoint, &MeasureBorrower {}).await? else { return Ok(None) };
-        let BorrowerReply { events, waiting_bytes, dropped_bytes, memory } = reply;
+    async fn measure_borrower(
+        &self,
+        (workspace, endpoint): &EndpointPath,
+        omissions: &Omissions,
+    ) -> Result<Option<Borrower>> {
+        let part = || StorePart::Endpoint(workspace.clone(), endpoint.clone());
+        let measured =
+            omissions.unless_damaged(self.run_on_lanes(workspace, endpoint, &MeasureBorrower {}).await, part)?;
+        let is_missing = matches!(measured, Some(None));
+        let BorrowerReply { events, waiting_bytes, dropped_bytes, memory } = match measured.flatten() {
+            Some(reply) => reply,
+            None => match self.evict_unreadable(workspace, endpoint, 0).await? {
+                Some(reply) => reply.left,
+                None => return Ok(None),
+            },
+        };
+        if is_missing && memory > 0 {
+            omissions.add(&part(), &StoreError::Refused("the endpoint has events, but its key is missing".to_owned()));
+        }
         let bytes = borrowed_bytes(&self.policy.limits, events, waiting_bytes, dropped_bytes);
         let memory = scale(memory, bytes, waiting_bytes + dropped_bytes);
         Ok((bytes > 0).then(|| Borrower { workspace: workspace.clone(), endpoint: endpoint.clone(), bytes, memory }))
+    }
+
+    pub(super) async fn take_back(&self, borrower: &Borrower, bytes: u64, used_min: u64) -> Result<Evicted> {
+        let Borrower { workspace, endpoint, .. } = borrower;
+        let (used, _) = self.memory_at(self.partition(workspace)).await?;
+        let bytes = bytes.min(borrower.bytes_for(used.saturating_sub(used_min)));
+        let evict = Evict { limit: DROPS_PER_STEP, bytes, includes_behind: false, only_borrowed: true };
+        match self.run_eviction(workspace, endpoint, &evict).await {
+            Ok(Some(evicted)) => return Ok(evicted),
+            Ok(None) => {}
+            // If the endpoint can be measured, the cause is not in its hash.
+            Err(refused @ StoreError::Refused(_)) => {
+                match self.run_on_lanes(workspace, endpoint, &MeasureBorrower {}).await {
+                    Err(StoreError::Refused(_)) => {}
+                    measured => return measured.and(Err(refused)),
+                }
+            }
+            Err(error) => return Err(error),
+        }
+        let Some(reply) = self.evict_unreadable(workspace, endpoint, bytes).await? else {
+            return Ok(Evicted::default());
+        };
+        Ok(Evicted {
+            freed_bytes: reply.freed_bytes,
+            dropped: reply.dropped,
+            deleted: reply.deleted,
+            ready: Vec::new(),
+        })
+    }
+
+    /// Returns `None` if the endpoint is no longer a borrower.
+    async fn evict_unreadable(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        bytes: u64,
+    ) -> Result<Option<UnreadableReply>> {
+        let Some(listed) = self.borrower_generations(workspace, endpoint).await? else { return Ok(None) };
+        let generations = Generations { current: parse_list(&listed)?, ..Generations::default() };
+        let call =
+            self.all_lanes_call(workspace, endpoint, &generations, &EvictUnreadable { limit: DROPS_PER_STEP, bytes });
+        self.connections.run(&call).await.map(Some)
     }
 }

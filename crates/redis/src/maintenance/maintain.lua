@@ -36,14 +36,6 @@ local function delete_expired_dropped(endpoint)
   if first_ms then plan(endpoint, first_ms + policy.dropped_retention_ms) end
 end
 
--- Corrects the record of the dropped list. A list whose keys disagree may be under repair, so it is left alone until a limit
--- needs its room. An entry with a shared body has none of its own.
-local function repair_dropped(endpoint)
-  local entries, bodies, by_number, by_time = dropped_sizes(endpoint)
-  local do_keys_agree = entries == by_number and entries == by_time and entries >= bodies
-  if do_keys_agree and entries ~= dropped_list(endpoint).events then recount_dropped(endpoint) end
-end
-
 -- Deletes the payloads of a lane's delivered and skipped events.
 local function delete_payloads(lane)
   if not is_complete(lane) then return end

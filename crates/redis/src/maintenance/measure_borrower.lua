@@ -1,75 +1,33 @@
 -- Measures the backlog of a borrower. Within the plain limits, the endpoint stops being one.
 --
 --@flags allow-oom
---@keys partition key bodies body_uses borrowers
+--@keys partition key bodies body_uses borrowers visits
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include borrowing footprint all_lanes
-local SAMPLES, SAMPLED_BYTES_MAX = 16, 1048576
--- What a list needs for an event, besides its metadata and body.
-local ELEMENTS_BYTES = 30
+--@include borrowed_memory dropped all_lanes
 local endpoint = endpoints[1]
+local borrowers, path = endpoint.workspace.partition.borrowers, endpoint_path(endpoint)
+
+-- The hash may be a copy from a backup. Its counts would hide the backlog from eviction, or make it look larger.
+local is_recounted = is_dropped_readable(endpoint) and repair_dropped(endpoint)
+for _, lane in ipairs(endpoint.lanes) do
+  if (size_of('LLEN', lane.queue) or 0) > 0 and not is_complete(lane) then
+    recount(lane)
+    is_recounted = true
+  end
+end
+if is_recounted then
+  set_bounds(endpoint, endpoint.lanes)
+  request_visit(endpoint)
+  save()
+end
+
 local limited = limited_lanes(endpoint)
-
--- Returns the metadata of the waiting event at this index of all lanes together, and the length of its own stored body.
-local function waiting_at(index)
-  for _, lane in ipairs(limited) do
-    local count = lane.waiting_events
-    if index < count then
-      local depth = math.min(count, 2 * SAMPLE_DEPTH_MAX)
-      local position = math.floor(index * depth / count)
-      if 2 * position >= depth then position = position + count - depth end
-      local first = 2 * (lane.kept_events + position)
-      local elements = call('LRANGE', lane.queue, decimal(first), decimal(first + 1))
-      return elements[1], #(elements[2] or '')
-    end
-    index = index - count
-  end
-end
-
--- The same for the dropped list.
-local function dropped_at(index)
-  if not is_dropped_readable(endpoint) then return nil end
-  local id = call('ZRANGE', endpoint.dropped_by_number, index, index)[1]
-  local entry = id and call('HGET', endpoint.dropped, id)
-  if entry then return metadata_of_dropped(entry), call('HSTRLEN', endpoint.dropped_bodies, id) end
-end
-
--- Returns the memory of events with this published size in total.
---
--- That size is exact, so samples only have to show what compression and sharing save. Sampling the sizes themselves
--- would be wrong by any factor if a few events are large.
-local function memory_of_events(events, bytes, event_at)
-  if events == 0 then return 0 end
-  local average = math.max(1, bytes / events)
-  local samples, read, published, weights, ratios, overheads = 0, 0, 0, 0, 0, 0
-  for sample = 1, SAMPLES do
-    local metadata, stored = event_at(math.floor(events * (sample - 0.5) / SAMPLES))
-    -- A damaged list lacks events.
-    if metadata then
-      local event = read_metadata(metadata)
-      samples, read, overheads = samples + 1, read + stored, overheads + #metadata + ELEMENTS_BYTES
-      if event.body_id ~= NO_SHARED_BODY then stored = shared_bytes(endpoint, metadata) end
-      local weight = math.min(event.bytes, average)
-      published, weights, ratios = published + event.bytes, weights + weight, ratios + weight * stored / math.max(1, event.bytes)
-    end
-    if read >= SAMPLED_BYTES_MAX then break end
-  end
-  samples = math.max(1, samples)
-  -- Samples that are smaller than the average have missed large events. Those count with their published size, because
-  -- a low estimate would evict more than is needed.
-  local missed = math.max(0, 1 - published / samples / average)
-  return bytes * (missed + (1 - missed) * ratios / math.max(1, weights)) + events * overheads / samples
-end
-
 if not exceeds_plain_limits(endpoint, limited) then
-  call('HDEL', endpoint.key, 'borrows')
-  call('SREM', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
+  call('HDEL', borrowers, path)
   return borrower_reply{}
 end
-local events, bytes = sum_backlog(limited)
-local dropped = dropped_list(endpoint)
-local memory = memory_of_events(events, bytes, waiting_at) + memory_of_events(dropped.events, dropped.bytes, dropped_at)
-  + 3 * ENTRY_BYTES * dropped.events
-return borrower_reply{events = events, waiting_bytes = bytes, dropped_bytes = dropped.bytes, memory = memory}
+local listed = call('HGET', borrowers, path)
+if listed and listed ~= stored_generations(endpoint) then borrow_if_needed(endpoint, limited) end
+return measure_borrower(endpoint, limited)

@@ -79,7 +79,14 @@ declare_scripts! {
         only_borrowed: bool,
     } -> OnLanes<TrimReply>;
 
+    /// Returns zeros for an endpoint within the plain limits.
     MeasureBorrower = "measure_borrower" {} -> OnLanes<BorrowerReply>;
+
+    EvictUnreadable = "evict_unreadable" {
+        /// The maximum number of events to delete, and the number of bytes to free. With 0, it only measures.
+        limit: usize,
+        bytes: u64,
+    } -> UnreadableReply;
 
     /// Returns whether the owner was warned.
     WarnBehind = "warn_behind" {} -> OnLanes<bool>;
@@ -170,13 +177,20 @@ replies! {
         behind: u64,
     }
 
-    /// All zeros for an endpoint within the plain limits.
     struct BorrowerReply {
         events: u64,
         waiting_bytes: u64,
         dropped_bytes: u64,
         /// The memory of the waiting and dropped events.
         memory: u64,
+    }
+
+    struct UnreadableReply {
+        freed_bytes: u64,
+        /// The events that were deleted from its lanes, and from its dropped list.
+        dropped: u64,
+        deleted: u64,
+        left: BorrowerReply,
     }
 
     struct PurgeReply {

@@ -1,7 +1,7 @@
 -- Backlogs beyond the plain limits. The rules are those of `memory_pressure::borrowing`.
 --
--- A borrower has the field `borrows` in its hash, which appends read. It is also in its partition's set `borrowers`, where
--- deliverers find it.
+-- A borrower is an endpoint in its partition's hash `borrowers`. The value has its lane generations, so that its memory can
+-- be taken back if something overwrites its own hash. If `borrowers` is damaged, deliverers report that, and the limits hold.
 --@include backlog
 --@constants BORROW_FACTOR
 
@@ -27,12 +27,12 @@ end
 
 -- Returns the endpoint's limits on events and bytes. `lends` is whether the caller lets endpoints become borrowers.
 local function limits_of(endpoint, lends)
-  local factor = (lends or call('HEXISTS', endpoint.key, 'borrows') == 1) and BORROW_FACTOR or 1
+  local borrows = lends or redis.pcall('HEXISTS', endpoint.workspace.partition.borrowers, endpoint_path(endpoint)) == 1
+  local factor = borrows and BORROW_FACTOR or 1
   return factor * policy.backlog_events, factor * policy.backlog_bytes
 end
 
 local function borrow_if_needed(endpoint, limited)
   if not exceeds_plain_limits(endpoint, limited) then return end
-  call('SADD', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
-  call('HSET', endpoint.key, 'borrows', '1')
+  redis.pcall('HSET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), stored_generations(endpoint))
 end

@@ -63,6 +63,14 @@ local function recount_dropped(endpoint)
   return true
 end
 
+-- Corrects the record of the dropped list. A list whose keys disagree may be under repair, so it is left alone until a limit
+-- needs its room. An entry with a shared body has none of its own. Returns whether the record was wrong.
+local function repair_dropped(endpoint)
+  local entries, bodies, by_number, by_time = dropped_sizes(endpoint)
+  local do_keys_agree = entries == by_number and entries == by_time and entries >= bodies
+  return do_keys_agree and entries ~= dropped_list(endpoint).events and recount_dropped(endpoint)
+end
+
 -- Deletes an event of the dropped list because of a limit.
 local function lose_dropped(endpoint, id, has_expired)
   local text = call('HGET', endpoint.dropped, id)

@@ -1,10 +1,8 @@
 -- Estimates the memory of an endpoint. `Footprint` in `memory_pressure` explains the figures.
---@include behind memory_usage
+--@include behind memory_usage samples
 --@constants ROWS_FLOOR METADATA_BODY_ID
 local EVENT_BYTES, ROW_BYTES, SUMMARY_BYTES, ENTRY_BYTES = 500, 250, 50, 100
 local EVENTS_PER_SAMPLE, SAMPLES_FOR_EVICTION = 16, 8
--- Redis walks through a list to each sample. In a long list, samples therefore stay this close to its ends.
-local SAMPLE_DEPTH_MAX = 50000
 
 -- Returns the part of a shared body that falls to one of its events.
 local function shared_bytes(endpoint, metadata)
@@ -26,10 +24,7 @@ end
 -- Returns the average bytes of the events in a list. Redis extrapolates them from the list's first nodes.
 local function bytes_per_event(endpoint, list, events, samples_max)
   if events == 0 then return 0 end
-  local function metadata_at(index)
-    local near_end = index < events / 2 and math.min(index, SAMPLE_DEPTH_MAX) or math.max(index, events - SAMPLE_DEPTH_MAX)
-    return call('LINDEX', list, 2 * near_end)
-  end
+  local function metadata_at(index) return call('LINDEX', list, 2 * sampled_position(index, events)) end
   return memory_of(list, events, EVENT_BYTES) / events + average_shared_bytes(endpoint, events, samples_max, metadata_at)
 end
 

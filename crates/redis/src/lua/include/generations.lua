@@ -25,6 +25,13 @@ local function generations_of(endpoint)
   return endpoint.generation_list
 end
 
+-- Returns the records of all generations that have lanes, separated by commas. They name the lanes if the hash is gone.
+local function stored_generations(endpoint)
+  local fields = call('HMGET', endpoint.key, 'ended_generations', 'generations')
+  local _, current = string.match(fields[2], GENERATION_LIST_PATTERN)
+  return (fields[1] or '') .. current
+end
+
 -- Whether the lanes of the call are those that the endpoint has.
 local function has_current_lanes(endpoint) return generations_of(endpoint).version == endpoint.named_version end
 

@@ -1,0 +1,139 @@
+//! Borrowed memory is taken back even if the endpoint's hash is overwritten, deleted or copied from a backup.
+
+use recadero_core::memory_pressure::borrowing::Borrower;
+use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::store::maintenance::Evicted;
+use redis::Value;
+
+use super::backends::open_redis;
+use super::redis_damaged_backlogs::{BYTES, damage, undo_damage};
+use super::redis_data::key;
+use super::redis_repairs::publish_each;
+use super::store_fixture::{HOUR, StoreFixture, ep, partition_of, ws};
+
+const HASH: &str = "endpoint:w/ep_a";
+
+async fn lender(limits: Limits) -> StoreFixture {
+    let policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), limits, ..Policy::default() };
+    let fixture = StoreFixture::open_with(&open_redis, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture
+}
+
+async fn borrowers(fixture: &StoreFixture) -> Vec<Borrower> {
+    fixture.store.borrowers(&[partition_of("w")]).await.unwrap()
+}
+
+async fn borrowed_bytes(fixture: &StoreFixture) -> u64 {
+    borrowers(fixture).await.iter().map(|borrower| borrower.bytes).sum()
+}
+
+async fn evict(fixture: &StoreFixture, bytes: u64) -> Evicted {
+    fixture.store.evict_borrowed(&borrowers(fixture).await[0], bytes, 0).await.unwrap()
+}
+
+async fn back_up(fixture: &StoreFixture) {
+    fixture.server().cli(&["COPY", &key(HASH), "aside"]).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_borrower_without_a_readable_hash_loses_its_newest_events_and_no_more_than_it_has_borrowed() {
+    let hash = key(HASH);
+    for command in [&["SET", &hash, "text"][..], &["DEL", &hash], &["HSET", &hash, "generations", "text"]] {
+        let fixture = lender(Limits { backlog_events: 3, ..Limits::default() }).await;
+        publish_each(&fixture, &["101", "102", "103", "104", "105", "106", "107"]).await;
+        back_up(&fixture).await;
+        fixture.server().cli(command).await;
+
+        assert_eq!(borrowed_bytes(&fixture).await, 4 * BYTES, "{command:?}");
+        let evicted = evict(&fixture, BYTES).await;
+        assert_eq!((evicted.dropped, evicted.freed_bytes), (1, BYTES), "{command:?}");
+        assert_eq!(evict(&fixture, u64::MAX).await.dropped, 3, "{command:?}");
+        assert_eq!(borrowers(&fixture).await, [], "{command:?}");
+
+        undo_damage(&fixture, HASH).await;
+        assert_eq!(borrowers(&fixture).await, [], "{command:?}");
+        assert_eq!(fixture.partition_stats().await.backlog_events, 3, "{command:?}");
+        assert_eq!(fixture.deliver_all().await, ["101", "102", "103"], "{command:?}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn such_a_borrower_gives_back_its_dropped_list_all_generations_and_its_uses_of_shared_bodies() {
+    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
+    fixture.create_endpoint("ep_b", 1).await;
+    publish_each(&fixture, &["098", "099", "100"]).await;
+    fixture.advance(73 * HOUR);
+    fixture.run_maintenance().await;
+    publish_each(&fixture, &["101", "102"]).await;
+    fixture.change_lanes("ep_a", 2).await;
+    publish_each(&fixture, &["103", "104", "105"]).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * 6 * BYTES);
+    damage(&fixture, HASH).await;
+
+    let evicted = evict(&fixture, u64::MAX).await;
+    assert_eq!((evicted.deleted, evicted.dropped), (3, 3));
+    assert_eq!(fixture.server().cli(&["KEYS", "*:dropped*ep_a"]).await, Value::Array(Vec::new()));
+    fixture.store.delete_endpoint(&ws("w"), &ep("ep_b")).await.unwrap();
+    assert_eq!(fixture.server().cli(&["HLEN", &key("bodies")]).await, Value::Int(2));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_hash_from_an_older_backup_hides_nothing_that_was_borrowed_since() {
+    for gets_event in [false, true] {
+        let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
+        back_up(&fixture).await;
+        publish_each(&fixture, &["099", "100"]).await;
+        fixture.advance(73 * HOUR);
+        fixture.run_maintenance().await;
+        publish_each(&fixture, &["101", "102", "103", "104", "105"]).await;
+        undo_damage(&fixture, HASH).await;
+        if gets_event {
+            fixture.publish(&["106"]).await;
+        }
+
+        let waiting = 5 + u64::from(gets_event);
+        assert_eq!(borrowed_bytes(&fixture).await, waiting * BYTES);
+        let evicted = evict(&fixture, u64::MAX).await;
+        assert_eq!((evicted.deleted, evicted.dropped), (2, waiting - 2));
+        fixture.run_maintenance().await;
+        assert_eq!(fixture.deliver_all().await, if gets_event { ["105", "106"] } else { ["104", "105"] });
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_hash_from_the_time_of_an_earlier_loan_does_not_borrow_unseen() {
+    let fixture = lender(Limits { backlog_events: 2, ..Limits::default() }).await;
+    publish_each(&fixture, &["101", "102", "103"]).await;
+    fixture.deliver_all().await;
+    back_up(&fixture).await;
+    assert_eq!(borrowers(&fixture).await, []);
+    undo_damage(&fixture, HASH).await;
+    publish_each(&fixture, &["104", "105", "106"]).await;
+    assert_eq!(borrowed_bytes(&fixture).await, BYTES);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_borrower_whose_keys_are_all_deleted_is_forgotten() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    publish_each(&fixture, &["101", "102"]).await;
+    fixture.server().cli(&["DEL", &key(HASH), &key("queue:w/ep_a.1.0")]).await;
+    assert_eq!(fixture.server().cli(&["HLEN", &key("borrowers")]).await, Value::Int(1));
+    assert_eq!(borrowers(&fixture).await, []);
+    assert_eq!(fixture.server().cli(&["HLEN", &key("borrowers")]).await, Value::Int(0));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_damaged_list_of_borrowers_leaves_the_larger_limits_in_force() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    damage(&fixture, "borrowers").await;
+    let ids: Vec<_> = (100..160).map(|id| id.to_string()).collect();
+    publish_each(&fixture, &ids.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    assert_eq!(fixture.deliver_all().await, ids[10..]);
+}
