@@ -8,8 +8,9 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
+-- The frame is loaded below, without its records.
 local frame = context.frame
-context.frame = ''
+context.frame = '' -- luacheck: ignore 122
 --@include borrowed_memory dropped
 load_frame(frame, function() return {} end)
 local endpoint, partition = endpoints[1], partitions[1]
