@@ -9,7 +9,7 @@ use super::backends::open_redis;
 use super::redis_damaged_backlogs::{BYTES, damage, undo_damage};
 use super::redis_data::key;
 use super::redis_repairs::publish_each;
-use super::store_fixture::{HOUR, StoreFixture, ep, partition_of, ws};
+use super::store_fixture::{HOUR, StoreFixture, ep, lane, partition_of, ws};
 
 const HASH: &str = "endpoint:w/ep_a";
 
@@ -41,7 +41,9 @@ async fn back_up(fixture: &StoreFixture) {
 async fn a_borrower_without_a_readable_hash_loses_its_newest_events_and_no_more_than_it_has_borrowed() {
     let hash = key(HASH);
     for command in [&["SET", &hash, "text"][..], &["DEL", &hash], &["HSET", &hash, "generations", "text"]] {
-        let fixture = lender(Limits { backlog_events: 3, ..Limits::default() }).await;
+        let fixture = lender(Limits { backlog_events: 3, log_payloads: 1, ..Limits::default() }).await;
+        publish_each(&fixture, &["099", "100"]).await;
+        fixture.deliver_all().await;
         publish_each(&fixture, &["101", "102", "103", "104", "105", "106", "107"]).await;
         back_up(&fixture).await;
         fixture.server().cli(command).await;
@@ -62,7 +64,7 @@ async fn a_borrower_without_a_readable_hash_loses_its_newest_events_and_no_more_
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn such_a_borrower_gives_back_its_dropped_list_all_generations_and_its_uses_of_shared_bodies() {
-    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
+    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, log_payloads: 0, ..Limits::default() }).await;
     fixture.create_endpoint("ep_b", 1).await;
     publish_each(&fixture, &["098", "099", "100"]).await;
     fixture.advance(73 * HOUR);
@@ -102,6 +104,38 @@ async fn a_hash_from_an_older_backup_hides_nothing_that_was_borrowed_since() {
         fixture.run_maintenance().await;
         assert_eq!(fixture.deliver_all().await, if gets_event { ["105", "106"] } else { ["104", "105"] });
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_hash_from_before_an_eviction_takes_no_waiting_event_for_a_delivered_one() {
+    let fixture = lender(Limits { backlog_events: 3, ..Limits::default() }).await;
+    publish_each(&fixture, &["099", "100"]).await;
+    fixture.deliver_all().await;
+    back_up(&fixture).await;
+    publish_each(&fixture, &["101", "102", "103", "104"]).await;
+    evict(&fixture, u64::MAX).await;
+    undo_damage(&fixture, HASH).await;
+    fixture.publish(&["105"]).await;
+    assert_eq!(fixture.deliver_all().await, ["102", "103", "104", "105"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_hash_from_before_the_first_shared_body_still_finds_and_releases_such_bodies() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    back_up(&fixture).await;
+    fixture.create_endpoint("ep_b", 1).await;
+    publish_each(&fixture, &["101", "102", "103"]).await;
+    fixture.store.delete_endpoint(&ws("w"), &ep("ep_b")).await.unwrap();
+    undo_damage(&fixture, HASH).await;
+    borrowers(&fixture).await;
+    fixture.run_maintenance().await;
+
+    let lease = fixture.lease(&lane("ep_a")).await;
+    assert_eq!(fixture.deliver_from(lease).await, ["101", "102", "103"]);
+    fixture.store.delete_endpoint(&ws("w"), &ep("ep_a")).await.unwrap();
+    assert_eq!(fixture.server().cli(&["HLEN", &key("bodies")]).await, Value::Int(0));
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

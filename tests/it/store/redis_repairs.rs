@@ -239,19 +239,15 @@ async fn relief_does_not_wait_for_borrowed_events_that_were_deleted() {
         }
         let keys = fixture.server().cli(&["KEYS", &format!("*:{name}:*")]).await;
         let [key]: [String; 1] = redis::from_redis_value(keys).unwrap();
-        fixture.server().cli(&["COPY", &key, "backup"]).await;
+        let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap();
+        let borrower = borrowers().await.remove(0);
         let deletion: &[&str] = if name == "queue" { &["LTRIM", &key, "0", "1"] } else { &["DEL", &key] };
         fixture.server().cli(deletion).await;
 
-        let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap();
-        let evicted = fixture.store.evict_borrowed(&borrowers().await[0], u64::MAX, 0).await;
-        if name == "dropped" {
-            assert_eq!(borrowers().await, []);
-        } else {
+        let evicted = fixture.store.evict_borrowed(&borrower, u64::MAX, 0).await;
+        if name == "queue" {
             assert!(matches!(evicted, Err(StoreError::Refused(_))), "relief skips a refused endpoint: {evicted:?}");
-            fixture.server().cli(&["RENAME", "backup", &key]).await;
-            let evicted = fixture.store.evict_borrowed(&borrowers().await[0], u64::MAX, 0).await;
-            assert_eq!(evicted.unwrap().dropped, 18);
         }
+        assert_eq!(borrowers().await, [], "{name}");
     }
 }

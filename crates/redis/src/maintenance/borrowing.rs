@@ -110,7 +110,10 @@ impl RedisStore {
             },
         };
         if is_missing && memory > 0 {
-            omissions.add(&part(), &StoreError::Refused("the endpoint has events, but its key is missing".to_owned()));
+            omissions.add(
+                &part(),
+                &StoreError::Refused("the endpoint has events, but its key is missing or incomplete".to_owned()),
+            );
         }
         let bytes = borrowed_bytes(&self.policy.limits, events, waiting_bytes, dropped_bytes);
         let memory = scale(memory, bytes, waiting_bytes + dropped_bytes);

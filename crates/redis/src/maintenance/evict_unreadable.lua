@@ -1,7 +1,7 @@
 -- Evicts what a borrower has borrowed although its hash is deleted or unreadable, and measures the rest. One bounded step.
 --
 -- The lists say how many events there are, and samples how large. Only the hash knew where the kept payloads of a queue end
--- and what is leased, so the newest events go. A copy of the hash from a backup then still finds the head in its place.
+-- and what is leased. So each queue is taken to have as many as it can, and its newest events go.
 --
 --@flags allow-oom
 --@keys partition key bodies body_uses borrowers
@@ -18,7 +18,11 @@ local freed_bytes, dropped, deleted = 0, 0, 0
 -- It may have been deleted in the usual way.
 if call('HEXISTS', partition.borrowers, endpoint_path(endpoint)) == 0 then return unreadable_reply{left = borrower_reply{}} end
 
-for _, lane in ipairs(endpoint.lanes) do lane.waiting_events = math.floor((size_of('LLEN', lane.queue) or 0) / 2) end
+for _, lane in ipairs(endpoint.lanes) do
+  local events = math.floor((size_of('LLEN', lane.queue) or 0) / 2)
+  lane.kept_events = math.min(events, KEPT_MAX)
+  lane.waiting_events = events - lane.kept_events
+end
 local limited = limited_lanes(endpoint)
 local each_waiting = average_bytes((sum_backlog(limited)), function(index) return waiting_at(limited, index) end)
 for _, lane in ipairs(limited) do lane.waiting_bytes = each_waiting * lane.waiting_events end
@@ -59,7 +63,7 @@ for _ = 1, args.limit do
     drop_from_longest_lane()
   end
 end
--- While it has events, it stays listed, so that a copy of its hash is recounted.
+-- While events wait, it stays listed, so that a copy of its hash is recounted.
 if sum_backlog(limited) + list.events == 0 then call('HDEL', partition.borrowers, endpoint_path(endpoint)) end
 return unreadable_reply{
   freed_bytes = freed_bytes, dropped = dropped, deleted = deleted, left = measure_borrower(endpoint, limited),

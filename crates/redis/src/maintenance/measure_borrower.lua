@@ -12,7 +12,7 @@ local borrowers, path = endpoint.workspace.partition.borrowers, endpoint_path(en
 -- The hash may be a copy from a backup. Its counts would hide the backlog from eviction, or make it look larger.
 local is_recounted = is_dropped_readable(endpoint) and repair_dropped(endpoint)
 for _, lane in ipairs(endpoint.lanes) do
-  if (size_of('LLEN', lane.queue) or 0) > 2 * lane.kept_events and not is_complete(lane) then
+  if (size_of('LLEN', lane.queue) or 0) > 0 and not is_complete(lane) then
     recount(lane)
     is_recounted = true
   end

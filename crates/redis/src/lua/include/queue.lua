@@ -35,20 +35,23 @@ local function push_event(lane, bytes, rest, body)
   return call('RPUSH', lane.queue, decimal(endpoint.last_seq) .. ' ' .. now_text .. ' ' .. rest, body)
 end
 
--- Counts the events of a lane again after something other than Recadero has changed its list. What is left of the head
--- and behind it waits. The number of bytes is estimated.
+-- Counts the events of a lane again after something other than Recadero has changed its list or its record. An event waits
+-- unless the record knows that the lane has passed it. The number of bytes is estimated.
 local function recount(lane)
   local endpoint = lane.endpoint
   if call('LLEN', lane.queue) % 2 == 1 then call('LPOP', lane.queue) end
   local events = call('LLEN', lane.queue) / 2
   local kept = math.min(lane.kept_events, events)
   local head_seq = read_attempt(lane.attempt).seq
+  if head_seq == 0 then head_seq = lane.delivered_below end
   while head_seq > 0 and kept > 0 and seq_of(call('LINDEX', lane.queue, 2 * kept - 2)) >= head_seq do kept = kept - 1 end
   local waiting = events - kept
   count_waiting(endpoint, waiting - lane.waiting_events)
   lane.kept_events, lane.waiting_events, lane.followers, lane.changed = kept, waiting, 0, true
   local function metadata_at(index) return waiting_metadata(lane, sampled_position(index, waiting)) end
   lane.waiting_bytes = math.floor(waiting * average_bytes(waiting, metadata_at) + 0.5)
+  -- The record may be older than the first shared body.
+  endpoint.shares_bodies, endpoint.changed = 1, true
 end
 
 -- The head has left the lane, and with it the lease.
