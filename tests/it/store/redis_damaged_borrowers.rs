@@ -138,6 +138,45 @@ async fn a_hash_from_before_the_first_shared_body_still_finds_and_releases_such_
     assert_eq!(fixture.server().cli(&["HLEN", &key("bodies")]).await, Value::Int(0));
 }
 
+/// Has a lane of 64 events recounted. The samples are the events with odd numbers.
+async fn recounted(is_large: fn(usize) -> bool) -> StoreFixture {
+    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
+    back_up(&fixture).await;
+    for number in 0..64 {
+        let padding = "x".repeat(if is_large(number) { 10 } else { 0 });
+        fixture.publish(&[&format!("{number:03}{padding}")]).await;
+    }
+    undo_damage(&fixture, HASH).await;
+    borrowers(&fixture).await;
+    fixture
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn one_large_sample_does_not_inflate_a_recounted_backlog() {
+    assert_eq!(borrowed_bytes(&recounted(|number| number == 1).await).await, 62 * BYTES);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_recounted_lane_that_becomes_empty_keeps_no_estimated_bytes() {
+    for is_discarded in [false, true] {
+        let fixture = recounted(|number| number % 2 == 1).await;
+        assert_eq!(borrowed_bytes(&fixture).await, 64 * (BYTES + 10) - 2 * BYTES);
+        fixture.run_maintenance().await;
+        if is_discarded {
+            fixture.disable("ep_a").await;
+            fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.unwrap();
+            evict(&fixture, u64::MAX).await;
+        } else {
+            assert_eq!(fixture.deliver_all().await.len(), 64);
+        }
+        publish_each(&fixture, &["101", "102"]).await;
+        let dropped_bytes = if is_discarded { BYTES + 10 } else { 0 };
+        assert_eq!(borrowed_bytes(&fixture).await, dropped_bytes, "discarded: {is_discarded}");
+    }
+}
+
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_hash_from_the_time_of_an_earlier_loan_does_not_borrow_unseen() {

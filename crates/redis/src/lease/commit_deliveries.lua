@@ -89,7 +89,7 @@ local function commit_delivery(position)
   local step, lease = STEP_NEXT, ''
   if waiting_events == 0 then
     call('ZREM', partition.due_healthy, name_of_queue(queue))
-    step, state, attempt, due_ms = STEP_IDLE, IDLE, NO_ATTEMPT, 0
+    step, state, attempt, due_ms, waiting_bytes = STEP_IDLE, IDLE, NO_ATTEMPT, 0, 0
   elseif wants_next == 0 then
     call('ZADD', partition.due_healthy, now_text, name_of_queue(queue))
     step, state, attempt, due_ms = STEP_READY, READY, NO_ATTEMPT, now

@@ -24,10 +24,10 @@ for _, lane in ipairs(endpoint.lanes) do
   lane.waiting_events = events - lane.kept_events
 end
 local limited = limited_lanes(endpoint)
-local each_waiting = average_bytes((sum_backlog(limited)), function(index) return waiting_at(limited, index) end)
+local each_waiting = low_average_bytes((sum_backlog(limited)), function(index) return waiting_at(limited, index) end)
 for _, lane in ipairs(limited) do lane.waiting_bytes = each_waiting * lane.waiting_events end
 local list = {events = size_of('ZCARD', endpoint.dropped_by_number) or 0}
-local each_dropped = average_bytes(list.events, function(index) return dropped_at(endpoint, index) end)
+local each_dropped = low_average_bytes(list.events, function(index) return dropped_at(endpoint, index) end)
 endpoint.dropped_list, list.bytes = list, each_dropped * list.events
 
 local function free(metadata)

@@ -49,7 +49,7 @@ local function recount(lane)
   count_waiting(endpoint, waiting - lane.waiting_events)
   lane.kept_events, lane.waiting_events, lane.followers, lane.changed = kept, waiting, 0, true
   local function metadata_at(index) return waiting_metadata(lane, sampled_position(index, waiting)) end
-  lane.waiting_bytes = math.floor(waiting * average_bytes(waiting, metadata_at) + 0.5)
+  lane.waiting_bytes = math.floor(waiting * low_average_bytes(waiting, metadata_at) + 0.5)
   -- The record may be older than the first shared body.
   endpoint.shares_bodies, endpoint.changed = 1, true
 end

@@ -10,11 +10,20 @@ local function sampled_position(index, events)
 end
 
 -- Returns the average published size of events, from samples at even distances. `metadata_at` may find none.
-local function average_bytes(events, metadata_at)
-  local samples, found, bytes = math.min(events, 32), 0, 0
+--
+-- A high estimate would let limits drop events for bytes that do not exist. So unless all events are sampled, the result is two
+-- standard errors below the mean, and at least the smallest sample.
+local function low_average_bytes(events, metadata_at)
+  local samples, found, sum, squares, smallest = math.min(events, 32), 0, 0, 0, nil
   for sample = 1, samples do
     local metadata = metadata_at(math.floor(events * (sample - 0.5) / samples))
-    if metadata then found, bytes = found + 1, bytes + read_metadata(metadata).bytes end
+    if metadata then
+      local bytes = read_metadata(metadata).bytes
+      found, sum, squares, smallest = found + 1, sum + bytes, squares + bytes * bytes, math.min(smallest or bytes, bytes)
+    end
   end
-  return bytes / math.max(1, found)
+  if found == 0 then return 0 end
+  local mean = sum / found
+  if found == events then return mean end
+  return math.max(smallest, mean - 2 * math.sqrt(math.max(0, squares / found - mean * mean) / found))
 end
