@@ -160,20 +160,17 @@ async fn one_large_sample_does_not_inflate_a_recounted_backlog() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_recounted_lane_that_becomes_empty_keeps_no_estimated_bytes() {
-    for is_discarded in [false, true] {
+    for is_evicted in [false, true] {
         let fixture = recounted(|number| number % 2 == 1).await;
         assert_eq!(borrowed_bytes(&fixture).await, 64 * (BYTES + 10) - 2 * BYTES);
         fixture.run_maintenance().await;
-        if is_discarded {
-            fixture.disable("ep_a").await;
-            fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.unwrap();
-            evict(&fixture, u64::MAX).await;
+        if is_evicted {
+            assert_eq!(evict(&fixture, u64::MAX).await.dropped, 64);
         } else {
             assert_eq!(fixture.deliver_all().await.len(), 64);
         }
         publish_each(&fixture, &["101", "102"]).await;
-        let dropped_bytes = if is_discarded { BYTES + 10 } else { 0 };
-        assert_eq!(borrowed_bytes(&fixture).await, dropped_bytes, "discarded: {is_discarded}");
+        assert_eq!(borrowers(&fixture).await, [], "evicted: {is_evicted}");
     }
 }
 
