@@ -93,7 +93,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     (
         "borrowers",
         "hash",
-        "endpoints beyond the plain limits, with their lane generations; see lua/include/borrowing.lua",
+        "endpoints beyond the plain limits, as they were last measured; see lua/include/borrowing.lua",
     ),
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),
     ("journal", "list", "records that wait for the archive; see lua/include/journal.lua"),

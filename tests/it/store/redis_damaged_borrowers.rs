@@ -41,7 +41,7 @@ async fn back_up(fixture: &StoreFixture) {
 async fn a_borrower_without_a_readable_hash_loses_its_newest_events_and_no_more_than_it_has_borrowed() {
     let hash = key(HASH);
     for command in [&["SET", &hash, "text"][..], &["DEL", &hash], &["HSET", &hash, "generations", "text"]] {
-        let fixture = lender(Limits { backlog_events: 3, log_payloads: 1, ..Limits::default() }).await;
+        let fixture = lender(Limits { backlog_events: 3, ..Limits::default() }).await;
         publish_each(&fixture, &["099", "100"]).await;
         fixture.deliver_all().await;
         publish_each(&fixture, &["101", "102", "103", "104", "105", "106", "107"]).await;
@@ -64,7 +64,7 @@ async fn a_borrower_without_a_readable_hash_loses_its_newest_events_and_no_more_
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn such_a_borrower_gives_back_its_dropped_list_all_generations_and_its_uses_of_shared_bodies() {
-    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, log_payloads: 0, ..Limits::default() }).await;
+    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
     fixture.create_endpoint("ep_b", 1).await;
     publish_each(&fixture, &["098", "099", "100"]).await;
     fixture.advance(73 * HOUR);
@@ -138,38 +138,40 @@ async fn a_hash_from_before_the_first_shared_body_still_finds_and_releases_such_
     assert_eq!(fixture.server().cli(&["HLEN", &key("bodies")]).await, Value::Int(0));
 }
 
-/// Has a lane of 64 events recounted. The samples are the events with odd numbers.
-async fn recounted(is_large: fn(usize) -> bool) -> StoreFixture {
-    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
-    back_up(&fixture).await;
-    for number in 0..64 {
-        let padding = "x".repeat(if is_large(number) { 10 } else { 0 });
-        fixture.publish(&[&format!("{number:03}{padding}")]).await;
-    }
-    undo_damage(&fixture, HASH).await;
-    borrowers(&fixture).await;
-    fixture
-}
-
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn one_large_sample_does_not_inflate_a_recounted_backlog() {
-    assert_eq!(borrowed_bytes(&recounted(|number| number == 1).await).await, 62 * BYTES);
+async fn large_events_among_small_ones_count_with_their_size_during_the_damage_and_after_the_copy() {
+    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
+    fixture.server().cli(&["COPY", &key(HASH), "old"]).await;
+    let (early, late) = (format!("104{}", "x".repeat(100)), format!("107{}", "x".repeat(30)));
+    publish_each(&fixture, &["101", "102", "103", &early, "105", "106", &late]).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 5 * BYTES + 130);
+
+    damage(&fixture, HASH).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 5 * BYTES + 130);
+    assert_eq!(evict(&fixture, 1).await.freed_bytes, BYTES + 30);
+    assert_eq!(borrowed_bytes(&fixture).await, 4 * BYTES + 100);
+
+    fixture.server().cli(&["RENAME", "old", &key(HASH)]).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 4 * BYTES + 100);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_recounted_lane_that_becomes_empty_keeps_no_estimated_bytes() {
     for is_evicted in [false, true] {
-        let fixture = recounted(|number| number % 2 == 1).await;
-        assert_eq!(borrowed_bytes(&fixture).await, 64 * (BYTES + 10) - 2 * BYTES);
+        let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
+        back_up(&fixture).await;
+        publish_each(&fixture, &[&format!("101{}", "x".repeat(30)), "102", "103"]).await;
+        undo_damage(&fixture, HASH).await;
+        assert_eq!(borrowed_bytes(&fixture).await, 3 * (BYTES + 30) - 2 * BYTES);
         fixture.run_maintenance().await;
         if is_evicted {
-            assert_eq!(evict(&fixture, u64::MAX).await.dropped, 64);
+            assert_eq!(evict(&fixture, u64::MAX).await.dropped, 3);
         } else {
-            assert_eq!(fixture.deliver_all().await.len(), 64);
+            assert_eq!(fixture.deliver_all().await.len(), 3);
         }
-        publish_each(&fixture, &["101", "102"]).await;
+        publish_each(&fixture, &["104", "105"]).await;
         assert_eq!(borrowers(&fixture).await, [], "evicted: {is_evicted}");
     }
 }

@@ -18,7 +18,8 @@ use super::EndpointPath;
 use super::scripts::{BorrowerReply, Evict, EvictUnreadable, MeasureBorrower, UnreadableReply};
 use crate::RedisStore;
 use crate::generations::{Generations, parse_list};
-use crate::reply::optional_string;
+use crate::reply::{corrupt, optional_string};
+use crate::schema::texts::BorrowerText;
 
 /// How long a reading of the memory limit is used. An endpoint that stands at its limit needs one for each append.
 const READING_AGE_MAX: Duration = Duration::from_secs(1);
@@ -52,8 +53,8 @@ impl RedisStore {
         (self.clock.monotonic() < read_at + READING_AGE_MAX).then_some(has_limit)
     }
 
-    /// The lane generations with which an endpoint is listed as a borrower, or `None` if it is not one.
-    pub(super) async fn borrower_generations(
+    /// The record with which an endpoint is listed as a borrower, or `None` if it is not one.
+    pub(super) async fn borrower_record(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
@@ -155,8 +156,9 @@ impl RedisStore {
         endpoint: &EndpointId,
         bytes: u64,
     ) -> Result<Option<UnreadableReply>> {
-        let Some(listed) = self.borrower_generations(workspace, endpoint).await? else { return Ok(None) };
-        let generations = Generations { current: parse_list(&listed)?, ..Generations::default() };
+        let Some(listed) = self.borrower_record(workspace, endpoint).await? else { return Ok(None) };
+        let listed = BorrowerText::parse(&listed).ok_or_else(|| corrupt("a borrower"))?;
+        let generations = Generations { current: parse_list(listed.generations)?, ..Generations::default() };
         let call =
             self.all_lanes_call(workspace, endpoint, &generations, &EvictUnreadable { limit: DROPS_PER_STEP, bytes });
         self.connections.run(&call).await.map(Some)

@@ -9,15 +9,20 @@
 local endpoint = endpoints[1]
 local borrowers, path = endpoint.workspace.partition.borrowers, endpoint_path(endpoint)
 
--- The hash may be a copy from a backup. Its counts would hide the backlog from eviction, or make it look larger.
-local is_recounted = is_dropped_readable(endpoint) and repair_dropped(endpoint)
+local measured, measured_text = last_measured(endpoint)
+if not measured then return borrower_reply{} end
+
+-- The hash may be a copy from a backup. Its counts would hide the backlog from eviction, or make it look larger. An append or
+-- a claim may have corrected the events of a lane already, but not their bytes.
+local is_older = endpoint.last_seq < measured.last_seq
+local is_corrected = is_dropped_readable(endpoint) and repair_dropped(endpoint)
 for _, lane in ipairs(endpoint.lanes) do
-  if (size_of('LLEN', lane.queue) or 0) > 0 and not is_complete(lane) then
-    recount(lane)
-    is_recounted = true
+  if (size_of('LLEN', lane.queue) or 0) > 0 and (is_older or not is_complete(lane)) then
+    if not is_complete(lane) then recount(lane) end
+    lane.waiting_bytes, lane.changed, is_corrected = bytes_as_measured(measured, lane), true, true
   end
 end
-if is_recounted then
+if is_corrected then
   set_bounds(endpoint, endpoint.lanes)
   request_visit(endpoint)
   save()
@@ -28,6 +33,6 @@ if not exceeds_plain_limits(endpoint, limited) then
   call('HDEL', borrowers, path)
   return borrower_reply{}
 end
-local listed = call('HGET', borrowers, path)
-if listed and listed ~= stored_generations(endpoint) then borrow_if_needed(endpoint, limited) end
+local record = borrower_record(endpoint, stored_generations(endpoint))
+if record ~= measured_text then call('HSET', borrowers, path, record) end
 return measure_borrower(endpoint, limited)

@@ -88,7 +88,6 @@ includes!(
     "resending",
     "retry",
     "routing",
-    "samples",
     "seek",
     "seen",
     "shared_bodies",

@@ -4,6 +4,26 @@ local SAMPLES, SAMPLED_BYTES_MAX = 16, 1048576
 -- What a list needs for an event, besides its metadata and body.
 local ELEMENTS_BYTES = 30
 
+-- Returns the record `borrower` with `lanes` by their ids, and its text. Returns nil if the endpoint is not a borrower.
+local function last_measured(endpoint)
+  local text = call('HGET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
+  if not text then return nil end
+  local measured, list, by_id = read_borrower(text), {}, {}
+  for lane_text in string.gmatch(measured.lanes, '[^,]+') do
+    local lane = read_measured_lane(lane_text)
+    list[#list + 1], by_id[lane.id] = lane, lane
+  end
+  measured.lanes, measured.waiting_events, measured.waiting_bytes = by_id, sum_backlog(list)
+  return measured, text
+end
+
+-- Returns the bytes of a lane's waiting events, by their average size at the last measurement.
+local function bytes_as_measured(measured, lane)
+  local before = measured.lanes[lane.id]
+  if not before or before.waiting_events == 0 then before = measured end
+  return math.floor(before.waiting_bytes * lane.waiting_events / math.max(1, before.waiting_events))
+end
+
 -- Returns the metadata of the waiting event at this index of all lanes together, and the length of its own stored body.
 local function waiting_at(limited, index)
   for _, lane in ipairs(limited) do

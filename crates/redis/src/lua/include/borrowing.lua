@@ -1,8 +1,9 @@
 -- Backlogs beyond the plain limits. The rules are those of `memory_pressure::borrowing`.
 --
--- A borrower is an endpoint in its partition's hash `borrowers`. The value has its lane generations, so that its memory can
--- be taken back if something overwrites its own hash. If `borrowers` is damaged, deliverers report that, and the limits hold.
+-- A borrower is an endpoint in its partition's hash `borrowers`. The value is the record `borrower`, by which its memory is
+-- taken back if something overwrites its own hash. If `borrowers` is damaged, deliverers report that, and the limits hold.
 --@include backlog
+--@records borrower measured_lane
 --@constants BORROW_FACTOR
 
 -- Returns the lanes whose events count towards the limits. If a queue was deleted or has the wrong type, its lane still counts
@@ -32,7 +33,17 @@ local function limits_of(endpoint, lends)
   return factor * policy.backlog_events, factor * policy.backlog_bytes
 end
 
+local function borrower_record(endpoint, generations)
+  local texts, list = {}, dropped_list(endpoint)
+  for i, lane in ipairs(endpoint.lanes) do
+    texts[i] = make_measured_lane(lane.id, lane.kept_events, lane.waiting_events, lane.waiting_bytes)
+  end
+  return make_borrower(endpoint.last_seq, generations, list.events, list.bytes, table.concat(texts, ','))
+end
+
+-- Only a measurement replaces the record, because only that notices a hash from a backup.
 local function borrow_if_needed(endpoint, limited)
   if not exceeds_plain_limits(endpoint, limited) then return end
-  redis.pcall('HSET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), stored_generations(endpoint))
+  local record = borrower_record(endpoint, stored_generations(endpoint))
+  redis.pcall('HSETNX', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), record)
 end

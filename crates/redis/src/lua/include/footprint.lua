@@ -1,8 +1,17 @@
 -- Estimates the memory of an endpoint. `Footprint` in `memory_pressure` explains the figures.
---@include behind memory_usage samples
+--@include behind memory_usage
 --@constants ROWS_FLOOR METADATA_BODY_ID
 local EVENT_BYTES, ROW_BYTES, SUMMARY_BYTES, ENTRY_BYTES = 500, 250, 50, 100
 local EVENTS_PER_SAMPLE, SAMPLES_FOR_EVICTION = 16, 8
+-- Redis walks through a list to each sample. In a long list, samples therefore stay this close to its ends.
+local SAMPLE_DEPTH_MAX = 50000
+
+-- Returns the position in a list of the sample that stands for this index.
+local function sampled_position(index, events)
+  local depth = math.min(events, 2 * SAMPLE_DEPTH_MAX)
+  local position = math.floor(index * depth / events)
+  return 2 * position >= depth and position + events - depth or position
+end
 
 -- Returns the part of a shared body that falls to one of its events.
 local function shared_bytes(endpoint, metadata)

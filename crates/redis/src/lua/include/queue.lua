@@ -8,7 +8,7 @@
 -- and an empty body in the list.
 --
 -- An event that was erased is still in the list, with 0 bytes and without a contact.
---@include lane_state shared_bodies samples
+--@include lane_state shared_bodies
 --@records attempt metadata
 --@constants METADATA_SEQ
 
@@ -47,9 +47,8 @@ local function recount(lane)
   while head_seq > 0 and kept > 0 and seq_of(call('LINDEX', lane.queue, 2 * kept - 2)) >= head_seq do kept = kept - 1 end
   local waiting = events - kept
   count_waiting(endpoint, waiting - lane.waiting_events)
+  lane.waiting_bytes = lane.waiting_events > 0 and math.floor(lane.waiting_bytes * waiting / lane.waiting_events) or 0
   lane.kept_events, lane.waiting_events, lane.followers, lane.changed = kept, waiting, 0, true
-  local function metadata_at(index) return waiting_metadata(lane, sampled_position(index, waiting)) end
-  lane.waiting_bytes = math.floor(waiting * low_average_bytes(waiting, metadata_at) + 0.5)
   -- The record may be older than the first shared body.
   endpoint.shares_bodies, endpoint.changed = 1, true
 end
