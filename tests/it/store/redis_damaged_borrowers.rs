@@ -158,18 +158,51 @@ async fn large_events_among_small_ones_count_with_their_size_during_the_damage_a
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn events_that_arrive_between_a_copy_and_its_correction_count_with_their_own_size() {
+    // The copy is noticed by its lower sequence number, or because the damage was.
+    for (is_damage_seen, later) in [(false, &["105"][..]), (true, &["105", "106", "107", "108", "109"])] {
+        let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
+        back_up(&fixture).await;
+        publish_each(&fixture, &[&format!("101{}", "x".repeat(100)), "102", "103"]).await;
+        if is_damage_seen {
+            fixture.server().cli(&["DEL", &key(HASH)]).await;
+        }
+        assert_eq!(borrowed_bytes(&fixture).await, BYTES + 100);
+        undo_damage(&fixture, HASH).await;
+        publish_each(&fixture, later).await;
+        assert_eq!(borrowed_bytes(&fixture).await, (1 + later.len() as u64) * BYTES + 100, "{later:?}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_copy_does_not_bring_back_the_bytes_of_a_dropped_list_of_the_same_length() {
+    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, dropped_events: 1, ..Limits::default() }).await;
+    for (id, is_backed_up) in [("101".to_owned(), true), (format!("102{}", "x".repeat(100)), false)] {
+        fixture.publish(&[&id]).await;
+        fixture.advance(73 * HOUR);
+        fixture.run_maintenance().await;
+        if is_backed_up {
+            back_up(&fixture).await;
+        }
+    }
+    undo_damage(&fixture, HASH).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 100 - BYTES);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_recounted_lane_that_becomes_empty_keeps_no_estimated_bytes() {
     for is_evicted in [false, true] {
         let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
-        back_up(&fixture).await;
-        publish_each(&fixture, &[&format!("101{}", "x".repeat(30)), "102", "103"]).await;
-        undo_damage(&fixture, HASH).await;
-        assert_eq!(borrowed_bytes(&fixture).await, 3 * (BYTES + 30) - 2 * BYTES);
-        fixture.run_maintenance().await;
+        publish_each(&fixture, &[&format!("101{}", "x".repeat(90)), "102", "103"]).await;
+        assert_eq!(borrowed_bytes(&fixture).await, BYTES + 90);
+        fixture.server().cli(&["LPOP", &key("queue:w/ep_a.1.0"), "2"]).await;
+        assert_eq!(borrowed_bytes(&fixture).await, 60);
         if is_evicted {
-            assert_eq!(evict(&fixture, u64::MAX).await.dropped, 3);
+            assert_eq!(evict(&fixture, u64::MAX).await.dropped, 2);
         } else {
-            assert_eq!(fixture.deliver_all().await.len(), 3);
+            assert_eq!(fixture.deliver_all().await.len(), 2);
         }
         publish_each(&fixture, &["104", "105"]).await;
         assert_eq!(borrowers(&fixture).await, [], "evicted: {is_evicted}");

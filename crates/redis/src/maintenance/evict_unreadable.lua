@@ -25,8 +25,8 @@ for _, lane in ipairs(endpoint.lanes) do
   lane.waiting_bytes = bytes_as_measured(measured, lane)
 end
 local list = {events = is_dropped_readable(endpoint) and call('ZCARD', endpoint.dropped_by_number) or 0}
-list.bytes = math.floor(measured.dropped_bytes * list.events / math.max(1, measured.dropped_events))
-endpoint.dropped_list, endpoint.last_seq = list, measured.last_seq
+list.bytes = bytes_left(list.events, measured.dropped_events, measured.dropped_bytes)
+endpoint.dropped_list, endpoint.last_seq, endpoint.is_unreadable = list, measured.last_seq, true
 local limited, freed_bytes, dropped, deleted = limited_lanes(endpoint), 0, 0, 0
 
 -- Releases the body of a deleted event. Returns what is left of `bytes`, if `events` are left.

@@ -14,10 +14,10 @@ if not measured then return borrower_reply{} end
 
 -- The hash may be a copy from a backup. Its counts would hide the backlog from eviction, or make it look larger. An append or
 -- a claim may have corrected the events of a lane already, but not their bytes.
-local is_older = endpoint.last_seq < measured.last_seq
-local is_corrected = is_dropped_readable(endpoint) and repair_dropped(endpoint)
+local is_copy = measured.is_unreadable == 1 or endpoint.last_seq < measured.last_seq
+local is_corrected = is_dropped_readable(endpoint) and repair_dropped(endpoint, is_copy)
 for _, lane in ipairs(endpoint.lanes) do
-  if (size_of('LLEN', lane.queue) or 0) > 0 and (is_older or not is_complete(lane)) then
+  if (size_of('LLEN', lane.queue) or 0) > 0 and (is_copy or not is_complete(lane)) then
     if not is_complete(lane) then recount(lane) end
     lane.waiting_bytes, lane.changed, is_corrected = bytes_as_measured(measured, lane), true, true
   end

@@ -152,8 +152,16 @@ fn stored_format_of_text_records() {
         (GenerationText { number: 1, lanes: 2, first_seq: 3, busy: 4 }.text(), "1:2:3:4"),
         (EndedGenerationText { number: 1, lanes: 2, ended_ms: 3 }.text(), "1:2:3"),
         (
-            BorrowerText { last_seq: 1, generations: "g", dropped_events: 2, dropped_bytes: 3, lanes: "l" }.text(),
-            "1 g 2 3 l",
+            BorrowerText {
+                is_unreadable: 0,
+                last_seq: 1,
+                generations: "g",
+                dropped_events: 2,
+                dropped_bytes: 3,
+                lanes: "l",
+            }
+            .text(),
+            "0 1 g 2 3 l",
         ),
         (MeasuredLaneText { id: "i", kept_events: 1, waiting_events: 2, waiting_bytes: 3 }.text(), "i:1:2:3"),
         (DeletedEndpointText { shares_bodies: 1, generations: "g" }.text(), "1 g"),

@@ -186,6 +186,8 @@ text_record! {
 text_record! {
     /// A value of the hash `borrowers`: the endpoint as it was last measured.
     struct BorrowerText<'a> as "borrower" separated by ' ' {
+        /// 1 if its hash could not be read.
+        is_unreadable: u8,
         /// As in the record `endpoint`.
         last_seq: u64,
         /// Its records `ended_generation` and `generation`, separated by commas.

@@ -1,6 +1,6 @@
 -- Estimates the memory of a borrower's waiting and dropped events. `limited` is the result of `limited_lanes`.
 --@include borrowing footprint
-local SAMPLES, SAMPLED_BYTES_MAX = 16, 1048576
+local SAMPLES, SAMPLED_BYTES_MAX, LATER_EVENTS_MAX = 16, 1048576, 1000
 -- What a list needs for an event, besides its metadata and body.
 local ELEMENTS_BYTES = 30
 
@@ -8,20 +8,29 @@ local ELEMENTS_BYTES = 30
 local function last_measured(endpoint)
   local text = call('HGET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint))
   if not text then return nil end
-  local measured, list, by_id = read_borrower(text), {}, {}
+  local measured, by_id = read_borrower(text), {}
   for lane_text in string.gmatch(measured.lanes, '[^,]+') do
     local lane = read_measured_lane(lane_text)
-    list[#list + 1], by_id[lane.id] = lane, lane
+    by_id[lane.id] = lane
   end
-  measured.lanes, measured.waiting_events, measured.waiting_bytes = by_id, sum_backlog(list)
+  measured.lanes = by_id
   return measured, text
 end
 
--- Returns the bytes of a lane's waiting events, by their average size at the last measurement.
+-- Returns the part of measured bytes that falls to the events that are left.
+local function bytes_left(events, measured_events, measured_bytes)
+  return events >= measured_events and measured_bytes or math.floor(measured_bytes * events / measured_events)
+end
+
+-- Returns the bytes of a lane's waiting events: those of the last measurement, and those of later events. These are read and
+-- never extrapolated, because limits would drop events for bytes that do not exist.
 local function bytes_as_measured(measured, lane)
-  local before = measured.lanes[lane.id]
-  if not before or before.waiting_events == 0 then before = measured end
-  return math.floor(before.waiting_bytes * lane.waiting_events / math.max(1, before.waiting_events))
+  local before = measured.lanes[lane.id] or {waiting_events = 0, waiting_bytes = 0}
+  local bytes = bytes_left(lane.waiting_events, before.waiting_events, before.waiting_bytes)
+  for age = 1, math.min(lane.waiting_events - before.waiting_events, LATER_EVENTS_MAX) do
+    bytes = bytes + read_metadata(call('LINDEX', lane.queue, -2 * age)).bytes
+  end
+  return bytes
 end
 
 -- Returns the metadata of the waiting event at this index of all lanes together, and the length of its own stored body.

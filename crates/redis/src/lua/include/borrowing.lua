@@ -38,7 +38,8 @@ local function borrower_record(endpoint, generations)
   for i, lane in ipairs(endpoint.lanes) do
     texts[i] = make_measured_lane(lane.id, lane.kept_events, lane.waiting_events, lane.waiting_bytes)
   end
-  return make_borrower(endpoint.last_seq, generations, list.events, list.bytes, table.concat(texts, ','))
+  local is_unreadable = endpoint.is_unreadable and 1 or 0
+  return make_borrower(is_unreadable, endpoint.last_seq, generations, list.events, list.bytes, table.concat(texts, ','))
 end
 
 -- Only a measurement replaces the record, because only that notices a hash from a backup.

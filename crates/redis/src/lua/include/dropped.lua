@@ -43,10 +43,11 @@ local function delete_dropped(endpoint, id)
 end
 
 -- Derives the record of the dropped list from its entries, if something other than Recadero has deleted or restored them.
--- Returns whether it did. This reads the whole list once, as a restore has done.
-local function recount_dropped(endpoint)
+-- Returns whether it did. This reads the whole list once, as a restore has done. `is_copy` says that the record is
+-- from a backup, so its bytes can be wrong even if its number of events is right.
+local function recount_dropped(endpoint, is_copy)
   local list, events = dropped_list(endpoint), size_of('HLEN', endpoint.dropped) or 0
-  if events == list.events then return false end
+  if events == list.events and not is_copy then return false end
   local is_restored = events > list.events
   -- Entries that came back without their index would take the room of new events.
   if is_restored and events > (size_of('ZCARD', endpoint.dropped_by_number) or 0) then return false end
@@ -64,11 +65,11 @@ local function recount_dropped(endpoint)
 end
 
 -- Corrects the record of the dropped list. A list whose keys disagree may be under repair, so it is left alone until a limit
--- needs its room. An entry with a shared body has none of its own. Returns whether the record was wrong.
-local function repair_dropped(endpoint)
+-- needs its room. An entry with a shared body has none of its own. Returns whether it recounted the list.
+local function repair_dropped(endpoint, is_copy)
   local entries, bodies, by_number, by_time = dropped_sizes(endpoint)
   local do_keys_agree = entries == by_number and entries == by_time and entries >= bodies
-  return do_keys_agree and entries ~= dropped_list(endpoint).events and recount_dropped(endpoint)
+  return do_keys_agree and (is_copy or entries ~= dropped_list(endpoint).events) and recount_dropped(endpoint, is_copy)
 end
 
 -- Deletes an event of the dropped list because of a limit.
