@@ -176,6 +176,31 @@ async fn events_that_arrive_between_a_copy_and_its_correction_count_with_their_o
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_burst_after_an_exact_copy_keeps_its_bytes() {
+    let fixture = lender(Limits { backlog_bytes: 50 * BYTES, ..Limits::default() }).await;
+    let ids: Vec<_> = (0..1_200).map(|id| format!("{id:03x}")).collect();
+    let ids: Vec<_> = ids.iter().map(String::as_str).collect();
+    fixture.publish(&ids[..100]).await;
+    damage(&fixture, HASH).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 50 * BYTES);
+    undo_damage(&fixture, HASH).await;
+    fixture.publish(&ids[100..]).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 1_150 * BYTES);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_that_were_discarded_just_before_the_damage_still_count() {
+    let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
+    publish_each(&fixture, &["101", "102", "103", "104"]).await;
+    fixture.disable("ep_a").await;
+    fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.unwrap();
+    damage(&fixture, HASH).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_copy_does_not_bring_back_the_bytes_of_a_dropped_list_of_the_same_length() {
     let fixture = lender(Limits { backlog_bytes: 2 * BYTES, dropped_events: 1, ..Limits::default() }).await;
     for (id, is_backed_up) in [("101".to_owned(), true), (format!("102{}", "x".repeat(100)), false)] {

@@ -22,10 +22,10 @@ for _, lane in ipairs(endpoint.lanes) do
   local events, before = math.floor((size_of('LLEN', lane.queue) or 0) / 2), measured.lanes[lane.id]
   lane.kept_events = math.min(events, before and before.kept_events or 0)
   lane.waiting_events = events - lane.kept_events
-  lane.waiting_bytes = bytes_as_measured(measured, lane)
+  lane.waiting_bytes = bytes_as_measured(measured, lane, 0)
 end
 local list = {events = is_dropped_readable(endpoint) and call('ZCARD', endpoint.dropped_by_number) or 0}
-list.bytes = bytes_left(list.events, measured.dropped_events, measured.dropped_bytes)
+list.bytes = dropped_bytes_as_measured(measured, endpoint, list.events)
 endpoint.dropped_list, endpoint.last_seq, endpoint.is_unreadable = list, measured.last_seq, true
 local limited, freed_bytes, dropped, deleted = limited_lanes(endpoint), 0, 0, 0
 

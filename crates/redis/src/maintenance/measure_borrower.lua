@@ -18,8 +18,9 @@ local is_copy = measured.is_unreadable == 1 or endpoint.last_seq < measured.last
 local is_corrected = is_dropped_readable(endpoint) and repair_dropped(endpoint, is_copy)
 for _, lane in ipairs(endpoint.lanes) do
   if (size_of('LLEN', lane.queue) or 0) > 0 and (is_copy or not is_complete(lane)) then
+    local counted = lane.waiting_bytes
     if not is_complete(lane) then recount(lane) end
-    lane.waiting_bytes, lane.changed, is_corrected = bytes_as_measured(measured, lane), true, true
+    lane.waiting_bytes, lane.changed, is_corrected = bytes_as_measured(measured, lane, counted), true, true
   end
 end
 if is_corrected then

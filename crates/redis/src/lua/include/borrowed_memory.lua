@@ -23,12 +23,25 @@ local function bytes_left(events, measured_events, measured_bytes)
 end
 
 -- Returns the bytes of a lane's waiting events: those of the last measurement, and those of later events. These are read and
--- never extrapolated, because limits would drop events for bytes that do not exist.
-local function bytes_as_measured(measured, lane)
+-- never extrapolated, because limits would drop events for bytes that do not exist. If they are too many to read, the result
+-- is at least `counted`.
+local function bytes_as_measured(measured, lane, counted)
   local before = measured.lanes[lane.id] or {waiting_events = 0, waiting_bytes = 0}
   local bytes = bytes_left(lane.waiting_events, before.waiting_events, before.waiting_bytes)
-  for age = 1, math.min(lane.waiting_events - before.waiting_events, LATER_EVENTS_MAX) do
+  local later = lane.waiting_events - before.waiting_events
+  for age = 1, math.min(later, LATER_EVENTS_MAX) do
     bytes = bytes + read_metadata(call('LINDEX', lane.queue, -2 * age)).bytes
+  end
+  return later > LATER_EVENTS_MAX and math.max(bytes, counted) or bytes
+end
+
+-- The same for a dropped list with this many events.
+local function dropped_bytes_as_measured(measured, endpoint, events)
+  local bytes = bytes_left(events, measured.dropped_events, measured.dropped_bytes)
+  local later = math.min(events - measured.dropped_events, LATER_EVENTS_MAX)
+  for _, id in ipairs(later > 0 and call('ZRANGE', endpoint.dropped_by_number, -later, -1) or {}) do
+    local entry = call('HGET', endpoint.dropped, id)
+    if entry then bytes = bytes + read_metadata(metadata_of_dropped(entry)).bytes end
   end
   return bytes
 end
