@@ -69,7 +69,7 @@ impl MaintenanceStore for RedisStore {
     }
 
     async fn may_borrow(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
-        Ok(self.lends_to(workspace).await? || self.borrower_record(workspace, endpoint).await?.is_some())
+        Ok(self.lends_to(workspace).await? || self.has_loan(workspace, endpoint).await?)
     }
 
     async fn borrowers(&self, partitions: &[Partition]) -> Result<Vec<Borrower>> {

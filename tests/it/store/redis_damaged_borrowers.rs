@@ -1,11 +1,17 @@
-//! Borrowed memory is taken back even if the endpoint's hash is overwritten, deleted or copied from a backup.
+//! A loan holds, and its memory is taken back, even if one of the keys that record it is overwritten, deleted or copied from a
+//! backup.
 
+use std::sync::Arc;
+
+use recadero::clock::Clock;
+use recadero::observe::telemetry::Telemetry;
+use recadero::store::redis::RedisStore;
 use recadero_core::memory_pressure::borrowing::Borrower;
 use recadero_core::settings::policy::{Limits, Policy};
 use recadero_core::store::maintenance::Evicted;
 use redis::Value;
 
-use super::backends::open_redis;
+use super::backends::{open_redis, redis_options};
 use super::redis_damaged_backlogs::{BYTES, damage, undo_damage};
 use super::redis_data::key;
 use super::redis_repairs::publish_each;
@@ -18,6 +24,14 @@ async fn lender(limits: Limits) -> StoreFixture {
     let fixture = StoreFixture::open_with(&open_redis, policy).await;
     fixture.create_endpoint("ep_a", 1).await;
     fixture
+}
+
+/// Another process on the same Redis.
+async fn without_the_option(lender: &StoreFixture) -> StoreFixture {
+    let policy = Policy { backlog_borrow: false, ..lender.policy.clone() };
+    let options = redis_options(lender.server(), policy.clone());
+    let store = RedisStore::open_at(options, Telemetry::default(), Clock::new(lender.clock.clone())).await.unwrap();
+    StoreFixture::with_clock(Arc::new(store), lender.clock.clone(), policy).await
 }
 
 async fn borrowers(fixture: &StoreFixture) -> Vec<Borrower> {
@@ -266,4 +280,88 @@ async fn a_damaged_list_of_borrowers_leaves_the_larger_limits_in_force() {
     let ids: Vec<_> = (100..160).map(|id| id.to_string()).collect();
     publish_each(&fixture, &ids.iter().map(String::as_str).collect::<Vec<_>>()).await;
     assert_eq!(fixture.deliver_all().await, ids[10..]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_process_without_the_option_keeps_a_loan_that_either_key_records() {
+    let (list, hash) = (key("borrowers"), key(HASH));
+    for command in [&["DEL", &list][..], &["SET", &list, "text"], &["RENAME", "aside", &hash]] {
+        let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+        back_up(&fixture).await;
+        publish_each(&fixture, &["101", "102", "103"]).await;
+        fixture.server().cli(command).await;
+        let other = without_the_option(&fixture).await;
+        // After the copy, the second event is the first that the hash counts as beyond the plain limit.
+        publish_each(&other, &["104", "105"]).await;
+        assert_eq!(other.deliver_all().await, ["101", "102", "103", "104", "105"], "{command:?}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_event_or_a_sweep_lists_a_borrower_again() {
+    for gets_event in [false, true] {
+        let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+        publish_each(&fixture, &["101", "102", "103"]).await;
+        fixture.server().cli(&["DEL", &key("borrowers")]).await;
+        let other = without_the_option(&fixture).await;
+        assert!(other.store.may_borrow(&ws("w"), &ep("ep_a")).await.unwrap());
+        if gets_event {
+            other.publish(&["104"]).await;
+        } else {
+            other.run_maintenance().await;
+        }
+        assert_eq!(evict(&other, u64::MAX).await.dropped, 2 + u64::from(gets_event));
+
+        assert_eq!(borrowers(&other).await, []);
+        other.publish(&["105"]).await;
+        assert_eq!(other.deliver_all().await, ["105"], "the loan has ended");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_loan_outlasts_a_copy_and_then_the_loss_of_the_list() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    back_up(&fixture).await;
+    publish_each(&fixture, &["101", "102", "103"]).await;
+    undo_damage(&fixture, HASH).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+    fixture.server().cli(&["DEL", &key("borrowers")]).await;
+    fixture.run_maintenance().await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_copy_that_counts_as_many_events_as_its_lane_has_takes_none_for_a_delivered_one() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    fixture.publish(&["100"]).await;
+    fixture.deliver_all().await;
+    publish_each(&fixture, &["101", "102"]).await;
+    back_up(&fixture).await;
+    publish_each(&fixture, &["103", "104"]).await;
+    assert_eq!(evict(&fixture, 1).await.dropped, 1);
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+    undo_damage(&fixture, HASH).await;
+
+    // A visit must not replace the measurement by which the copy is noticed.
+    fixture.run_maintenance().await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+    assert_eq!(fixture.deliver_all().await, ["102", "103", "104"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn damage_to_the_shared_bodies_does_not_mark_the_hash_as_unreadable() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    fixture.create_endpoint("ep_b", 1).await;
+    publish_each(&fixture, &["101", "102", "103"]).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 4 * BYTES);
+    let listed = async || fixture.server().cli(&["HGET", &key("borrowers"), "w/ep_a"]).await;
+    let before = listed().await;
+    damage(&fixture, "bodies").await;
+    assert_eq!(borrowers(&fixture).await, []);
+    assert_eq!(listed().await, before);
 }

@@ -138,7 +138,7 @@ if not only_counts then
   end
   if continue_below then end_recovery(endpoint) end
   save_and_release()
-  if restored > 0 and args.lends then borrow_if_needed(endpoint, limited_lanes(endpoint)) end
+  if restored > 0 then borrow_if_needed(endpoint, limited_lanes(endpoint), args.lends) end
 end
 if continue_below then return restore_reply{restored = restored, continue_below = continue_below} end
 return restore_reply{restored = restored, gone = gone_events(endpoint)}

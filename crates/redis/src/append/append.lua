@@ -321,6 +321,7 @@ end
 local function exceeds_limits(endpoint)
   local exceeds_plain = endpoint.events_bound > policy.backlog_events or endpoint.bytes_bound > policy.backlog_bytes
   if not exceeds_plain then return false end
+  -- The trim lists a borrower.
   if redis.pcall('HEXISTS', endpoint.workspace.partition.borrowers, endpoint_path(endpoint)) ~= 1 then return true end
   return endpoint.events_bound > BORROW_FACTOR * policy.backlog_events
     or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes

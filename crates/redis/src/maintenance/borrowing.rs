@@ -18,7 +18,7 @@ use super::EndpointPath;
 use super::scripts::{BorrowerReply, Evict, EvictUnreadable, MeasureBorrower, UnreadableReply};
 use crate::RedisStore;
 use crate::generations::{Generations, parse_list};
-use crate::reply::{corrupt, optional_string};
+use crate::reply::{corrupt, number, optional_string};
 use crate::schema::texts::BorrowerText;
 
 /// How long a reading of the memory limit is used. An endpoint that stands at its limit needs one for each append.
@@ -53,16 +53,10 @@ impl RedisStore {
         (self.clock.monotonic() < read_at + READING_AGE_MAX).then_some(has_limit)
     }
 
-    /// The record with which an endpoint is listed as a borrower, or `None` if it is not one.
-    pub(super) async fn borrower_record(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-    ) -> Result<Option<String>> {
-        let mut command = redis::cmd("HGET");
-        command.arg(self.keys.of_partition(self.partition(workspace), "borrowers"));
-        command.arg(format!("{workspace}/{endpoint}"));
-        optional_string(self.connections.send(&command).await?)
+    pub(super) async fn has_loan(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
+        let mut command = redis::cmd("HEXISTS");
+        command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"))).arg("borrows");
+        Ok(number(self.connections.send(&command).await?)? > 0)
     }
 
     pub(super) async fn measure_borrowers(&self, partitions: &[Partition]) -> Result<Vec<Borrower>> {
@@ -156,7 +150,10 @@ impl RedisStore {
         endpoint: &EndpointId,
         bytes: u64,
     ) -> Result<Option<UnreadableReply>> {
-        let Some(listed) = self.borrower_record(workspace, endpoint).await? else { return Ok(None) };
+        let mut command = redis::cmd("HGET");
+        command.arg(self.keys.of_partition(self.partition(workspace), "borrowers"));
+        command.arg(format!("{workspace}/{endpoint}"));
+        let Some(listed) = optional_string(self.connections.send(&command).await?)? else { return Ok(None) };
         let listed = BorrowerText::parse(&listed).ok_or_else(|| corrupt("a borrower"))?;
         let generations = Generations { current: parse_list(listed.generations)?, ..Generations::default() };
         let call =

@@ -63,6 +63,8 @@ for _ = 1, args.limit do
     drop_from_longest_lane()
   end
 end
+-- If this fails too, another key is damaged, and the hash must not be taken for a copy afterwards.
+local left = measure_borrower(endpoint, limited)
 -- While it has events, it stays listed, so that a copy of its hash is corrected.
 local record = borrower_record(endpoint, measured.generations)
 if sum_backlog(limited) + list.events == 0 then
@@ -70,6 +72,4 @@ if sum_backlog(limited) + list.events == 0 then
 elseif record ~= measured_text then
   call('HSET', partition.borrowers, endpoint_path(endpoint), record)
 end
-return unreadable_reply{
-  freed_bytes = freed_bytes, dropped = dropped, deleted = deleted, left = measure_borrower(endpoint, limited),
-}
+return unreadable_reply{freed_bytes = freed_bytes, dropped = dropped, deleted = deleted, left = left}

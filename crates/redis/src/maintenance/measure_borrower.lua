@@ -19,7 +19,7 @@ local is_corrected = is_dropped_readable(endpoint) and repair_dropped(endpoint, 
 for _, lane in ipairs(endpoint.lanes) do
   if (size_of('LLEN', lane.queue) or 0) > 0 and (is_copy or not is_complete(lane)) then
     local counted = lane.waiting_bytes
-    if not is_complete(lane) then recount(lane) end
+    recount(lane)
     lane.waiting_bytes, lane.changed, is_corrected = bytes_as_measured(measured, lane, counted), true, true
   end
 end
@@ -31,9 +31,11 @@ end
 
 local limited = limited_lanes(endpoint)
 if not exceeds_plain_limits(endpoint, limited) then
+  call('HDEL', endpoint.key, 'borrows')
   call('HDEL', borrowers, path)
   return borrower_reply{}
 end
+call('HSETNX', endpoint.key, 'borrows', '1')
 local record = borrower_record(endpoint, stored_generations(endpoint))
 if record ~= measured_text then call('HSET', borrowers, path, record) end
 return measure_borrower(endpoint, limited)

@@ -10,5 +10,5 @@ local endpoint = endpoints[1]
 local is_asked_for = call('HDEL', endpoint.key, 'needs_trim') == 1
 if args.only_if_asked_for and not is_asked_for then return trim_reply{} end
 local limited = limited_lanes(endpoint)
-if args.lends then borrow_if_needed(endpoint, limited) end
+borrow_if_needed(endpoint, limited, args.lends)
 return reduce_backlog(endpoint, limited, args.limit, limits_of(endpoint, args.lends))

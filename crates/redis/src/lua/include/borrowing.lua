@@ -1,7 +1,9 @@
 -- Backlogs beyond the plain limits. The rules are those of `memory_pressure::borrowing`.
 --
--- A borrower is an endpoint in its partition's hash `borrowers`. The value is the record `borrower`, by which its memory is
--- taken back if something overwrites its own hash. If `borrowers` is damaged, deliverers report that, and the limits hold.
+-- A loan is recorded in two keys, so that it outlasts damage to either:
+-- - The endpoint's hash has the field `borrows`. A trim or a visit of maintenance lists such an endpoint.
+-- - The partition's hash `borrowers` lists it for deliverers. The value is the record `borrower`, by which its memory is taken
+--   back if its own hash is unreadable. A measurement sets the field again, or ends the loan in both keys.
 --@include backlog
 --@records borrower measured_lane
 --@constants BORROW_FACTOR
@@ -26,10 +28,16 @@ local function exceeds_plain_limits(endpoint, limited)
   return sum_backlog(limited) > policy.backlog_events or stored_bytes(endpoint, limited) > policy.backlog_bytes
 end
 
+local function has_loan(endpoint) return call('HEXISTS', endpoint.key, 'borrows') == 1 end
+
+-- If `borrowers` has the wrong type, deliverers report that.
+local function is_listed(endpoint)
+  return redis.pcall('HEXISTS', endpoint.workspace.partition.borrowers, endpoint_path(endpoint)) == 1
+end
+
 -- Returns the endpoint's limits on events and bytes. `lends` is whether the caller lets endpoints become borrowers.
 local function limits_of(endpoint, lends)
-  local borrows = lends or redis.pcall('HEXISTS', endpoint.workspace.partition.borrowers, endpoint_path(endpoint)) == 1
-  local factor = borrows and BORROW_FACTOR or 1
+  local factor = (lends or has_loan(endpoint) or is_listed(endpoint)) and BORROW_FACTOR or 1
   return factor * policy.backlog_events, factor * policy.backlog_bytes
 end
 
@@ -43,8 +51,13 @@ local function borrower_record(endpoint, generations)
 end
 
 -- Only a measurement replaces the record, because only that notices a hash from a backup.
-local function borrow_if_needed(endpoint, limited)
-  if not exceeds_plain_limits(endpoint, limited) then return end
+local function list_if_borrower(endpoint)
+  if not has_loan(endpoint) or is_listed(endpoint) then return end
   local record = borrower_record(endpoint, stored_generations(endpoint))
-  redis.pcall('HSETNX', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), record)
+  redis.pcall('HSET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), record)
+end
+
+local function borrow_if_needed(endpoint, limited, lends)
+  if lends and exceeds_plain_limits(endpoint, limited) then call('HSETNX', endpoint.key, 'borrows', '1') end
+  list_if_borrower(endpoint)
 end
