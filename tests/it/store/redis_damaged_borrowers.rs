@@ -286,15 +286,16 @@ async fn a_damaged_list_of_borrowers_leaves_the_larger_limits_in_force() {
 #[tokio::test]
 async fn a_process_without_the_option_keeps_a_loan_that_either_key_records() {
     let (list, hash) = (key("borrowers"), key(HASH));
+    let ids: Vec<_> = (100..160).map(|id| id.to_string()).collect();
+    let ids: Vec<_> = ids.iter().map(String::as_str).collect();
     for command in [&["DEL", &list][..], &["SET", &list, "text"], &["RENAME", "aside", &hash]] {
         let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
         back_up(&fixture).await;
-        publish_each(&fixture, &["101", "102", "103"]).await;
+        publish_each(&fixture, &ids[..3]).await;
         fixture.server().cli(command).await;
         let other = without_the_option(&fixture).await;
-        // After the copy, the second event is the first that the hash counts as beyond the plain limit.
-        publish_each(&other, &["104", "105"]).await;
-        assert_eq!(other.deliver_all().await, ["101", "102", "103", "104", "105"], "{command:?}");
+        publish_each(&other, &ids[3..]).await;
+        assert_eq!(other.deliver_all().await, ids[10..], "{command:?}");
     }
 }
 
