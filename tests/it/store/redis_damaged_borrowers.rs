@@ -6,8 +6,10 @@ use std::sync::Arc;
 use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::redis::RedisStore;
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::memory_pressure::borrowing::Borrower;
 use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::maintenance::Evicted;
 use redis::Value;
 
@@ -365,4 +367,30 @@ async fn damage_to_the_shared_bodies_does_not_mark_the_hash_as_unreadable() {
     damage(&fixture, "bodies").await;
     assert_eq!(borrowers(&fixture).await, []);
     assert_eq!(listed().await, before);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn skipped_events_do_not_wait_again_after_an_exact_copy_or_in_a_lane_that_has_ended() {
+    for has_ended in [false, true] {
+        let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+        fixture.publish(&["099"]).await;
+        fixture.deliver_all().await;
+        fixture.publish(&["100"]).await;
+        let lease = fixture.lease(&lane("ep_a")).await;
+        fixture.commit(&fixture.commit_of(&lease, Outcome::Skipped(SkipReason::Unsubscribed))).await;
+        if has_ended {
+            fixture.change_lanes("ep_a", 2).await;
+        }
+        publish_each(&fixture, &["101", "102", "103"]).await;
+        damage(&fixture, HASH).await;
+        assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+        if has_ended {
+            fixture.server().cli(&["LPOP", &key("queue:w/ep_a.1.0"), "2"]).await;
+        }
+        undo_damage(&fixture, HASH).await;
+        assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES, "ended: {has_ended}");
+        fixture.run_maintenance().await;
+        assert_eq!(fixture.deliver_all().await, ["101", "102", "103"], "ended: {has_ended}");
+    }
 }
