@@ -371,26 +371,33 @@ async fn damage_to_the_shared_bodies_does_not_mark_the_hash_as_unreadable() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn skipped_events_do_not_wait_again_after_an_exact_copy_or_in_a_lane_that_has_ended() {
-    for has_ended in [false, true] {
-        let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
-        fixture.publish(&["099"]).await;
-        fixture.deliver_all().await;
-        fixture.publish(&["100"]).await;
-        let lease = fixture.lease(&lane("ep_a")).await;
-        fixture.commit(&fixture.commit_of(&lease, Outcome::Skipped(SkipReason::Unsubscribed))).await;
-        if has_ended {
-            fixture.change_lanes("ep_a", 2).await;
-        }
-        publish_each(&fixture, &["101", "102", "103"]).await;
-        damage(&fixture, HASH).await;
-        assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
-        if has_ended {
-            fixture.server().cli(&["LPOP", &key("queue:w/ep_a.1.0"), "2"]).await;
-        }
-        undo_damage(&fixture, HASH).await;
-        assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES, "ended: {has_ended}");
-        fixture.run_maintenance().await;
-        assert_eq!(fixture.deliver_all().await, ["101", "102", "103"], "ended: {has_ended}");
-    }
+async fn skipped_events_do_not_wait_again_after_an_exact_copy() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    fixture.publish(&["099"]).await;
+    fixture.deliver_all().await;
+    fixture.publish(&["100"]).await;
+    let lease = fixture.lease(&lane("ep_a")).await;
+    fixture.commit(&fixture.commit_of(&lease, Outcome::Skipped(SkipReason::Unsubscribed))).await;
+    publish_each(&fixture, &["101", "102", "103"]).await;
+    damage(&fixture, HASH).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+    undo_damage(&fixture, HASH).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+    assert_eq!(fixture.deliver_all().await, ["101", "102", "103"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_loan_ends_within_the_plain_limits_although_the_list_is_damaged() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    publish_each(&fixture, &["101", "102"]).await;
+    damage(&fixture, "borrowers").await;
+    let other = without_the_option(&fixture).await;
+    other.run_maintenance().await;
+    other.publish(&["103"]).await;
+    assert_eq!(other.deliver_all().await, ["101", "102", "103"]);
+
+    other.run_maintenance().await;
+    publish_each(&other, &["104", "105"]).await;
+    assert_eq!(other.deliver_all().await, ["105"]);
 }

@@ -20,9 +20,7 @@ for _, lane in ipairs(endpoint.lanes) do
   if (size_of('LLEN', lane.queue) or 0) > 0 and (is_copy or not is_complete(lane)) then
     local counted, before = lane.waiting_bytes, measured.lanes[lane.id]
     -- A recount takes skipped events for waiting ones. So a lane of the right length gets one only if it claims more payloads.
-    if not is_complete(lane) or before and lane.kept_events > before.kept_events then
-      recount(lane, generation_of(lane) < generations_of(endpoint)[1].number)
-    end
+    if not is_complete(lane) or before and lane.kept_events > before.kept_events then recount(lane) end
     lane.waiting_bytes, lane.changed, is_corrected = bytes_as_measured(measured, lane, counted), true, true
   end
 end

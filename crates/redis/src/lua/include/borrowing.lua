@@ -54,7 +54,9 @@ end
 local function list_if_borrower(endpoint)
   if not has_loan(endpoint) or is_listed(endpoint) then return end
   local record = borrower_record(endpoint, stored_generations(endpoint))
-  redis.pcall('HSET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), record)
+  if redis.pcall('HSET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), record) == 1 then return end
+  -- The list has the wrong type, so no measurement will end the loan.
+  if not exceeds_plain_limits(endpoint, limited_lanes(endpoint)) then call('HDEL', endpoint.key, 'borrows') end
 end
 
 local function borrow_if_needed(endpoint, limited, lends)

@@ -36,8 +36,8 @@ local function push_event(lane, bytes, rest, body)
 end
 
 -- Counts the events of a lane again after something other than Recadero has changed its list or its record. An event waits
--- unless the record knows that the lane has passed it, or the lane's generation has ended. The number of bytes is estimated.
-local function recount(lane, has_ended)
+-- unless the record knows that the lane has passed it. The number of bytes is estimated.
+local function recount(lane)
   local endpoint = lane.endpoint
   if call('LLEN', lane.queue) % 2 == 1 then call('LPOP', lane.queue) end
   local events = call('LLEN', lane.queue) / 2
@@ -45,7 +45,6 @@ local function recount(lane, has_ended)
   local head_seq = read_attempt(lane.attempt).seq
   if head_seq == 0 then head_seq = lane.delivered_below end
   while head_seq > 0 and kept > 0 and seq_of(call('LINDEX', lane.queue, 2 * kept - 2)) >= head_seq do kept = kept - 1 end
-  if has_ended then kept = events end
   local waiting = events - kept
   count_waiting(endpoint, waiting - lane.waiting_events)
   lane.waiting_bytes = lane.waiting_events > 0 and math.floor(lane.waiting_bytes * waiting / lane.waiting_events) or 0
