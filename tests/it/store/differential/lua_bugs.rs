@@ -290,8 +290,8 @@ const BORROWING_BUGS: &[Bug] = &[
     (860, "and (not only_borrowed or exceeds_plain_limits(endpoint, limited))", ""),
     (860, "and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)", ""),
     (860, "args.only_borrowed or is_inactive(endpoint)", "is_inactive(endpoint)"),
-    (860, "call('HDEL', borrowers, path)", ""),
-    (860, "call('HDEL', endpoint.key, 'borrows')", ""),
+    (870, "call('HDEL', borrowers, path)", ""),
+    (873, "call('HDEL', endpoint.key, 'borrows')\n  call('HDEL', borrowers", "call('HDEL', borrowers"),
     (860, "if sum_backlog(endpoint.lanes) < events then", "if false then"),
     (861, "or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes", ""),
 ];
