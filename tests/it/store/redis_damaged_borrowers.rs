@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
+use recadero::store::lease::Commit;
 use recadero::store::redis::RedisStore;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::memory_pressure::borrowing::Borrower;
@@ -17,7 +18,7 @@ use super::backends::{open_redis, redis_options};
 use super::redis_damaged_backlogs::{BYTES, damage, undo_damage};
 use super::redis_data::key;
 use super::redis_repairs::publish_each;
-use super::store_fixture::{HOUR, StoreFixture, ep, lane, partition_of, ws};
+use super::store_fixture::{HOUR, StoreFixture, due_round, ep, lane, partition_of, ws};
 
 const HASH: &str = "endpoint:w/ep_a";
 
@@ -46,6 +47,11 @@ async fn borrowed_bytes(fixture: &StoreFixture) -> u64 {
 
 async fn evict(fixture: &StoreFixture, bytes: u64) -> Evicted {
     fixture.store.evict_borrowed(&borrowers(fixture).await[0], bytes, 0).await.unwrap()
+}
+
+async fn skip_head(fixture: &StoreFixture) {
+    let skip = fixture.commit_of(&fixture.lease(&lane("ep_a")).await, Outcome::Skipped(SkipReason::Unsubscribed));
+    fixture.commit(&Commit { wants_next: false, ..skip }).await;
 }
 
 async fn back_up(fixture: &StoreFixture) {
@@ -371,16 +377,14 @@ async fn damage_to_the_shared_bodies_does_not_mark_the_hash_as_unreadable() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn skipped_events_do_not_wait_again_after_an_exact_copy() {
+async fn an_event_that_was_skipped_since_the_last_measurement_does_not_wait_again_after_an_exact_copy() {
     let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
     fixture.publish(&["099"]).await;
     fixture.deliver_all().await;
-    fixture.publish(&["100"]).await;
-    let lease = fixture.lease(&lane("ep_a")).await;
-    fixture.commit(&fixture.commit_of(&lease, Outcome::Skipped(SkipReason::Unsubscribed))).await;
-    publish_each(&fixture, &["101", "102", "103"]).await;
+    publish_each(&fixture, &["100", "101", "102", "103"]).await;
+    skip_head(&fixture).await;
     damage(&fixture, HASH).await;
-    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+    borrowers(&fixture).await;
     undo_damage(&fixture, HASH).await;
     assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
     assert_eq!(fixture.deliver_all().await, ["101", "102", "103"]);
@@ -388,16 +392,34 @@ async fn skipped_events_do_not_wait_again_after_an_exact_copy() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_loan_ends_within_the_plain_limits_although_the_list_is_damaged() {
+async fn a_skipped_event_does_not_wait_again_in_a_lane_that_is_as_an_older_copy_says() {
     let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
-    publish_each(&fixture, &["101", "102"]).await;
-    damage(&fixture, "borrowers").await;
-    let other = without_the_option(&fixture).await;
-    other.run_maintenance().await;
-    other.publish(&["103"]).await;
-    assert_eq!(other.deliver_all().await, ["101", "102", "103"]);
+    fixture.publish(&["099"]).await;
+    fixture.deliver_all().await;
+    fixture.publish(&["100"]).await;
+    skip_head(&fixture).await;
+    fixture.change_lanes("ep_a", 2).await;
+    back_up(&fixture).await;
+    publish_each(&fixture, &["101", "102", "103"]).await;
+    undo_damage(&fixture, HASH).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+}
 
-    other.run_maintenance().await;
-    publish_each(&other, &["104", "105"]).await;
-    assert_eq!(other.deliver_all().await, ["105"]);
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_list_of_the_wrong_type_fails_no_deletion_and_is_rebuilt_without_a_new_event() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    // The endpoint with the oldest event is visited in each round, so it takes two borrowers to show the sweep.
+    fixture.create_endpoint("ep_b", 1).await;
+    fixture.disable("ep_a").await;
+    fixture.disable("ep_b").await;
+    publish_each(&fixture, &["101", "102", "103"]).await;
+    fixture.create_endpoint("ep_c", 1).await;
+    due_round(&*fixture.store, partition_of("w")).await;
+    damage(&fixture, "borrowers").await;
+    fixture.store.delete_endpoint(&ws("w"), &ep("ep_c")).await.unwrap();
+
+    assert_eq!(borrowers(&fixture).await, []);
+    due_round(&*fixture.store, partition_of("w")).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * 2 * BYTES);
 }

@@ -15,11 +15,12 @@ use recadero_core::store::maintenance::Evicted;
 use recadero_core::store::{Result, StoreError};
 
 use super::EndpointPath;
-use super::scripts::{BorrowerReply, Evict, EvictUnreadable, MeasureBorrower, UnreadableReply};
+use super::scripts::{BorrowerReply, Evict, EvictUnreadable, MeasureBorrower, ResetBorrowers, UnreadableReply};
 use crate::RedisStore;
 use crate::generations::{Generations, parse_list};
 use crate::reply::{corrupt, number, optional_string};
 use crate::schema::texts::BorrowerText;
+use crate::scripts::arguments::Key;
 
 /// How long a reading of the memory limit is used. An endpoint that stands at its limit needs one for each append.
 const READING_AGE_MAX: Duration = Duration::from_secs(1);
@@ -81,9 +82,16 @@ impl RedisStore {
             listed => return listed,
         }
         let mut listed = Vec::new();
-        for one in partitions.chunks(1) {
-            let result = self.endpoints_in(one, "HKEYS", "borrowers").await;
-            listed.extend(omissions.unless_damaged(result, || StorePart::Partition(one[0]))?.unwrap_or_default());
+        for &partition in partitions {
+            let part = || StorePart::Partition(partition);
+            let result = self.endpoints_in(&[partition], "HKEYS", "borrowers").await;
+            if let Some(paths) = omissions.unless_damaged(result, part)? {
+                listed.extend(paths);
+                continue;
+            }
+            let borrowers = self.partition_key(partition, "borrowers");
+            let reset = ResetBorrowers { partition: Key(self.keys.partition(partition)), borrowers };
+            omissions.unless_damaged(self.connections.run(&self.call(&reset)).await, part)?;
         }
         Ok(listed)
     }

@@ -82,6 +82,11 @@ declare_scripts! {
     /// Returns zeros for an endpoint within the plain limits.
     MeasureBorrower = "measure_borrower" {} -> OnLanes<BorrowerReply>;
 
+    ResetBorrowers = "reset_borrowers" {
+        partition: Key,
+        borrowers: Key,
+    } -> ();
+
     EvictUnreadable = "evict_unreadable" {
         /// The maximum number of events to delete, and the number of bytes to free. With 0, it only measures.
         limit: usize,

@@ -30,7 +30,7 @@ end
 
 local function has_loan(endpoint) return call('HEXISTS', endpoint.key, 'borrows') == 1 end
 
--- If `borrowers` has the wrong type, deliverers report that.
+-- If `borrowers` has the wrong type, deliverers report that, and delete it.
 local function is_listed(endpoint)
   return redis.pcall('HEXISTS', endpoint.workspace.partition.borrowers, endpoint_path(endpoint)) == 1
 end
@@ -54,9 +54,7 @@ end
 local function list_if_borrower(endpoint)
   if not has_loan(endpoint) or is_listed(endpoint) then return end
   local record = borrower_record(endpoint, stored_generations(endpoint))
-  if redis.pcall('HSET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), record) == 1 then return end
-  -- The list has the wrong type, so no measurement will end the loan.
-  if not exceeds_plain_limits(endpoint, limited_lanes(endpoint)) then call('HDEL', endpoint.key, 'borrows') end
+  redis.pcall('HSET', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), record)
 end
 
 local function borrow_if_needed(endpoint, limited, lends)
