@@ -407,19 +407,23 @@ async fn a_skipped_event_does_not_wait_again_in_a_lane_that_is_as_an_older_copy_
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_list_of_the_wrong_type_fails_no_deletion_and_is_rebuilt_without_a_new_event() {
-    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
-    // The endpoint with the oldest event is visited in each round, so it takes two borrowers to show the sweep.
-    fixture.create_endpoint("ep_b", 1).await;
-    fixture.disable("ep_a").await;
-    fixture.disable("ep_b").await;
-    publish_each(&fixture, &["101", "102", "103"]).await;
-    fixture.create_endpoint("ep_c", 1).await;
-    due_round(&*fixture.store, partition_of("w")).await;
-    damage(&fixture, "borrowers").await;
-    fixture.store.delete_endpoint(&ws("w"), &ep("ep_c")).await.unwrap();
+async fn an_unreadable_list_fails_no_deletion_and_is_rebuilt_without_a_new_event() {
+    let list = key("borrowers");
+    for command in [&["SET", &list, "text"][..], &["HSET", &list, "text", "text"], &["HSET", &list, "w/ep_a", "text"]] {
+        let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+        // Each round visits the endpoint with the oldest event, and lanes that are due. Only a sweep finds the other one.
+        fixture.create_endpoint("ep_b", 1).await;
+        fixture.disable("ep_a").await;
+        fixture.disable("ep_b").await;
+        publish_each(&fixture, &["101", "102", "103"]).await;
+        fixture.deliver_all().await;
+        fixture.create_endpoint("ep_c", 1).await;
+        due_round(&*fixture.store, partition_of("w")).await;
+        fixture.server().cli(command).await;
+        fixture.store.delete_endpoint(&ws("w"), &ep("ep_c")).await.unwrap();
 
-    assert_eq!(borrowers(&fixture).await, []);
-    due_round(&*fixture.store, partition_of("w")).await;
-    assert_eq!(borrowed_bytes(&fixture).await, 2 * 2 * BYTES);
+        borrowers(&fixture).await;
+        due_round(&*fixture.store, partition_of("w")).await;
+        assert_eq!(borrowed_bytes(&fixture).await, 2 * 2 * BYTES, "{command:?}");
+    }
 }

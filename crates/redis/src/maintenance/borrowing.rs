@@ -18,7 +18,7 @@ use super::EndpointPath;
 use super::scripts::{BorrowerReply, Evict, EvictUnreadable, MeasureBorrower, ResetBorrowers, UnreadableReply};
 use crate::RedisStore;
 use crate::generations::{Generations, parse_list};
-use crate::reply::{corrupt, number, optional_string};
+use crate::reply::{number, optional_string};
 use crate::schema::texts::BorrowerText;
 use crate::scripts::arguments::Key;
 
@@ -85,15 +85,21 @@ impl RedisStore {
         for &partition in partitions {
             let part = || StorePart::Partition(partition);
             let result = self.endpoints_in(&[partition], "HKEYS", "borrowers").await;
-            if let Some(paths) = omissions.unless_damaged(result, part)? {
-                listed.extend(paths);
-                continue;
+            match omissions.unless_damaged(result, part)? {
+                Some(paths) => listed.extend(paths),
+                None => _ = omissions.unless_damaged(self.reset_borrowers(partition).await, part)?,
             }
-            let borrowers = self.partition_key(partition, "borrowers");
-            let reset = ResetBorrowers { partition: Key(self.keys.partition(partition)), borrowers };
-            omissions.unless_damaged(self.connections.run(&self.call(&reset)).await, part)?;
         }
         Ok(listed)
+    }
+
+    /// Rebuilds an unreadable list. If it waited for an operator, borrowed memory could fill Redis and stop the intake.
+    async fn reset_borrowers(&self, partition: Partition) -> Result<()> {
+        let borrowers = self.partition_key(partition, "borrowers");
+        let reset = ResetBorrowers { partition: Key(self.keys.partition(partition)), borrowers };
+        self.connections.run(&self.call(&reset)).await?;
+        tracing::warn!(partition = partition.0, "the key `borrowers` was damaged; it is deleted, and will be rebuilt");
+        Ok(())
     }
 
     async fn measure_borrower(
@@ -162,7 +168,9 @@ impl RedisStore {
         command.arg(self.keys.of_partition(self.partition(workspace), "borrowers"));
         command.arg(format!("{workspace}/{endpoint}"));
         let Some(listed) = optional_string(self.connections.send(&command).await?)? else { return Ok(None) };
-        let listed = BorrowerText::parse(&listed).ok_or_else(|| corrupt("a borrower"))?;
+        let Some(listed) = BorrowerText::parse(&listed) else {
+            return self.reset_borrowers(self.partition(workspace)).await.map(|()| None);
+        };
         let generations = Generations { current: parse_list(listed.generations)?, ..Generations::default() };
         let call =
             self.all_lanes_call(workspace, endpoint, &generations, &EvictUnreadable { limit: DROPS_PER_STEP, bytes });
