@@ -409,7 +409,13 @@ async fn a_skipped_event_does_not_wait_again_in_a_lane_that_is_as_an_older_copy_
 #[tokio::test]
 async fn an_unreadable_list_fails_no_deletion_and_is_rebuilt_without_a_new_event() {
     let list = key("borrowers");
-    for command in [&["SET", &list, "text"][..], &["HSET", &list, "text", "text"], &["HSET", &list, "w/ep_a", "text"]] {
+    let not_utf_8 = "redis.call('HSET', KEYS[1], 'w/ep_b', '\\255')";
+    for command in [
+        &["SET", &list, "text"][..],
+        &["HSET", &list, "text", "text"],
+        &["HSET", &list, "w/ep_a", "text", "w/ep_b", "0 3 1:1:1:0 0 0 1.0:0:"],
+        &["EVAL", not_utf_8, "1", &list],
+    ] {
         let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
         // Each round visits the endpoint with the oldest event, and lanes that are due. Only a sweep finds the other one.
         fixture.create_endpoint("ep_b", 1).await;

@@ -19,7 +19,7 @@ use super::scripts::{BorrowerReply, Evict, EvictUnreadable, MeasureBorrower, Res
 use crate::RedisStore;
 use crate::generations::{Generations, parse_list};
 use crate::reply::{number, optional_string};
-use crate::schema::texts::BorrowerText;
+use crate::schema::texts::{BorrowerText, MeasuredLaneText};
 use crate::scripts::arguments::Key;
 
 /// How long a reading of the memory limit is used. An endpoint that stands at its limit needs one for each append.
@@ -87,18 +87,23 @@ impl RedisStore {
             let result = self.endpoints_in(&[partition], "HKEYS", "borrowers").await;
             match omissions.unless_damaged(result, part)? {
                 Some(paths) => listed.extend(paths),
-                None => _ = omissions.unless_damaged(self.reset_borrowers(partition).await, part)?,
+                None => _ = omissions.unless_damaged(self.reset_borrowers(partition, None).await, part)?,
             }
         }
         Ok(listed)
     }
 
-    /// Rebuilds an unreadable list. If it waited for an operator, borrowed memory could fill Redis and stop the intake.
-    async fn reset_borrowers(&self, partition: Partition) -> Result<()> {
-        let borrowers = self.partition_key(partition, "borrowers");
-        let reset = ResetBorrowers { partition: Key(self.keys.partition(partition)), borrowers };
+    /// Rebuilds an unreadable list, or one entry. If that waited for an operator, borrowed memory could stop the intake.
+    async fn reset_borrowers(&self, partition: Partition, path: Option<String>) -> Result<()> {
+        let key = |name| self.partition_key(partition, name);
+        let reset = ResetBorrowers {
+            partition: Key(self.keys.partition(partition)),
+            borrowers: key("borrowers"),
+            visits: key("visits"),
+            path,
+        };
         self.connections.run(&self.call(&reset)).await?;
-        tracing::warn!(partition = partition.0, "the key `borrowers` was damaged; it is deleted, and will be rebuilt");
+        tracing::warn!(partition = partition.0, entry = reset.path, "rebuilding the damaged key `borrowers`");
         Ok(())
     }
 
@@ -164,16 +169,24 @@ impl RedisStore {
         endpoint: &EndpointId,
         bytes: u64,
     ) -> Result<Option<UnreadableReply>> {
+        let (partition, path) = (self.partition(workspace), format!("{workspace}/{endpoint}"));
         let mut command = redis::cmd("HGET");
-        command.arg(self.keys.of_partition(self.partition(workspace), "borrowers"));
-        command.arg(format!("{workspace}/{endpoint}"));
-        let Some(listed) = optional_string(self.connections.send(&command).await?)? else { return Ok(None) };
-        let Some(listed) = BorrowerText::parse(&listed) else {
-            return self.reset_borrowers(self.partition(workspace)).await.map(|()| None);
+        command.arg(self.keys.of_partition(partition, "borrowers")).arg(&path);
+        let listed = optional_string(self.connections.send(&command).await?).transpose();
+        let Some(listed) = listed else { return Ok(None) };
+        let Some(generations) = listed.ok().as_deref().and_then(listed_generations) else {
+            return self.reset_borrowers(partition, Some(path)).await.map(|()| None);
         };
-        let generations = Generations { current: parse_list(listed.generations)?, ..Generations::default() };
         let call =
             self.all_lanes_call(workspace, endpoint, &generations, &EvictUnreadable { limit: DROPS_PER_STEP, bytes });
         self.connections.run(&call).await.map(Some)
     }
+}
+
+/// The lane generations in a value of `borrowers`, or `None` if any part of it is unreadable.
+fn listed_generations(text: &str) -> Option<Generations> {
+    let listed = BorrowerText::parse(text)?;
+    let current = parse_list(listed.generations).ok()?;
+    let are_lanes_readable = listed.lanes.split(',').all(|lane| MeasuredLaneText::parse(lane).is_some());
+    are_lanes_readable.then(|| Generations { current, ..Generations::default() })
 }

@@ -85,6 +85,9 @@ declare_scripts! {
     ResetBorrowers = "reset_borrowers" {
         partition: Key,
         borrowers: Key,
+        visits: Key,
+        /// The endpoint whose entry is deleted, instead of the whole key.
+        path: Option<String>,
     } -> ();
 
     EvictUnreadable = "evict_unreadable" {

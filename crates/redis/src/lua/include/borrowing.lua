@@ -30,7 +30,7 @@ end
 
 local function has_loan(endpoint) return call('HEXISTS', endpoint.key, 'borrows') == 1 end
 
--- If `borrowers` has the wrong type, deliverers report that, and delete it.
+-- If `borrowers` has the wrong type, deliverers report that, and rebuild it.
 local function is_listed(endpoint)
   return redis.pcall('HEXISTS', endpoint.workspace.partition.borrowers, endpoint_path(endpoint)) == 1
 end
