@@ -433,3 +433,14 @@ async fn an_unreadable_list_fails_no_deletion_and_is_rebuilt_without_a_new_event
         assert_eq!(borrowed_bytes(&fixture).await, 2 * 2 * BYTES, "{command:?}");
     }
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_stray_field_in_the_list_costs_no_other_entry() {
+    let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
+    publish_each(&fixture, &["101", "102", "103"]).await;
+    damage(&fixture, HASH).await;
+    fixture.server().cli(&["HSET", &key("borrowers"), "text", "text"]).await;
+    assert_eq!(borrowed_bytes(&fixture).await, 2 * BYTES);
+    assert_eq!(fixture.server().cli(&["HLEN", &key("borrowers")]).await, Value::Int(1));
+}

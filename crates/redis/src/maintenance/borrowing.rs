@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::join_all;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::borrowing::{Borrower, DROPS_PER_STEP, borrowed_bytes};
@@ -14,11 +15,11 @@ use recadero_core::store::format::FORMAT_BORROWING;
 use recadero_core::store::maintenance::Evicted;
 use recadero_core::store::{Result, StoreError};
 
-use super::EndpointPath;
 use super::scripts::{BorrowerReply, Evict, EvictUnreadable, MeasureBorrower, ResetBorrowers, UnreadableReply};
+use super::{EndpointPath, split_path};
 use crate::RedisStore;
 use crate::generations::{Generations, parse_list};
-use crate::reply::{number, optional_string};
+use crate::reply::{array, bytes, number, optional_string, string};
 use crate::schema::texts::{BorrowerText, MeasuredLaneText};
 use crate::scripts::arguments::Key;
 
@@ -83,27 +84,36 @@ impl RedisStore {
         }
         let mut listed = Vec::new();
         for &partition in partitions {
-            let part = || StorePart::Partition(partition);
-            let result = self.endpoints_in(&[partition], "HKEYS", "borrowers").await;
-            match omissions.unless_damaged(result, part)? {
-                Some(paths) => listed.extend(paths),
-                None => _ = omissions.unless_damaged(self.reset_borrowers(partition, None).await, part)?,
+            let result = self.readable_borrowers(partition, omissions).await;
+            listed.extend(omissions.unless_damaged(result, || StorePart::Partition(partition))?.unwrap_or_default());
+        }
+        Ok(listed)
+    }
+
+    async fn readable_borrowers(&self, partition: Partition, omissions: &Omissions) -> Result<Vec<EndpointPath>> {
+        let part = || StorePart::Partition(partition);
+        let mut command = redis::cmd("HKEYS");
+        command.arg(self.keys.of_partition(partition, "borrowers"));
+        let Some(fields) = omissions.unless_damaged(self.connections.send(&command).await, part)? else {
+            return self.reset_borrowers(partition, None).await.map(|()| Vec::new());
+        };
+        let mut listed = Vec::new();
+        for field in array(fields)? {
+            let path = string(field.clone()).and_then(|path| split_path(&path));
+            match omissions.unless_failed(path, part) {
+                Some(path) => listed.push(path),
+                None => self.reset_borrowers(partition, Some(bytes(field)?.into())).await?,
             }
         }
         Ok(listed)
     }
 
     /// Rebuilds an unreadable list, or one entry. If that waited for an operator, borrowed memory could stop the intake.
-    async fn reset_borrowers(&self, partition: Partition, path: Option<String>) -> Result<()> {
-        let key = |name| self.partition_key(partition, name);
-        let reset = ResetBorrowers {
-            partition: Key(self.keys.partition(partition)),
-            borrowers: key("borrowers"),
-            visits: key("visits"),
-            path,
-        };
+    async fn reset_borrowers(&self, partition: Partition, entry: Option<Bytes>) -> Result<()> {
+        let borrowers = self.partition_key(partition, "borrowers");
+        let reset = ResetBorrowers { partition: Key(self.keys.partition(partition)), borrowers, entry };
         self.connections.run(&self.call(&reset)).await?;
-        tracing::warn!(partition = partition.0, entry = reset.path, "rebuilding the damaged key `borrowers`");
+        tracing::warn!(partition = partition.0, "rebuilding the damaged key `borrowers`");
         Ok(())
     }
 
@@ -175,7 +185,7 @@ impl RedisStore {
         let listed = optional_string(self.connections.send(&command).await?).transpose();
         let Some(listed) = listed else { return Ok(None) };
         let Some(generations) = listed.ok().as_deref().and_then(listed_generations) else {
-            return self.reset_borrowers(partition, Some(path)).await.map(|()| None);
+            return self.reset_borrowers(partition, Some(path.into())).await.map(|()| None);
         };
         let call =
             self.all_lanes_call(workspace, endpoint, &generations, &EvictUnreadable { limit: DROPS_PER_STEP, bytes });

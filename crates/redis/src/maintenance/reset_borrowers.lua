@@ -1,11 +1,5 @@
--- Deletes a partition's `borrowers`, or one entry of it, and hastens the visits that list the borrowers again.
+-- Deletes a partition's `borrowers`, or one entry of it, and hastens the sweep, which lists the borrowers again.
 --
 --@flags allow-oom
---@include time
-if args.path then
-  redis.call('HDEL', args.borrowers, args.path)
-  redis.call('ZADD', args.visits, 'LT', now_text, args.path)
-else
-  redis.call('UNLINK', args.borrowers)
-  redis.call('HDEL', args.partition, 'visits_planned_for')
-end
+if args.entry then redis.call('HDEL', args.borrowers, args.entry) else redis.call('UNLINK', args.borrowers) end
+redis.call('HDEL', args.partition, 'visits_planned_for')

@@ -85,9 +85,8 @@ declare_scripts! {
     ResetBorrowers = "reset_borrowers" {
         partition: Key,
         borrowers: Key,
-        visits: Key,
-        /// The endpoint whose entry is deleted, instead of the whole key.
-        path: Option<String>,
+        /// The field that is deleted, instead of the whole key.
+        entry: Option<Bytes>,
     } -> ();
 
     EvictUnreadable = "evict_unreadable" {
