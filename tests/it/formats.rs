@@ -38,7 +38,7 @@ async fn an_empty_store_starts_in_the_newest_format_and_processes_of_every_role_
         processes.push(installation.clone().with("RECADERO_ROLES", role).serve().await);
     }
     let meta = meta(&redis).await;
-    assert_eq!((meta["schema"].as_str(), gauges(&processes[0]).await), ("7", (7.0, 0.0)));
+    assert_eq!((meta["schema"].as_str(), gauges(&processes[0]).await), ("7", (8.0, 0.0)));
     let registered = meta.iter().filter(|(field, _)| field.starts_with("process:"));
     let versions: Vec<_> =
         registered.map(|(_, process)| process.split(' ').skip(1).take(2).collect::<Vec<_>>()).collect();
@@ -61,8 +61,8 @@ async fn format_3_stays_until_migrate_raises_it_and_the_log_the_metrics_and_doct
     );
 
     let (status, output) = run(&["migrate"], &installation.variables()).await;
-    assert!(status == 0 && output.contains("from format 3 to format 7"), "{output}");
-    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (7.0, 0.0)).await;
+    assert!(status == 0 && output.contains("from format 3 to format 8"), "{output}");
+    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (8.0, 0.0)).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -150,7 +150,7 @@ async fn bodies_and_summaries_are_compact_from_format_4_on_and_both_forms_are_re
     };
     deliver(["a", "b"]).await;
     assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
-    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (7.0, 0.0)).await;
+    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (8.0, 0.0)).await;
     deliver(["c", "d"]).await;
 
     let is_text = async |list: String| {

@@ -123,6 +123,7 @@ pub const OPERATIONS: &[Operation] = &[
     of("GET", "/console/workspaces/{workspace}/endpoints/{endpoint}/created", WRITE, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/match", MATCH, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/edit", WRITE, Some(EndpointChanged)),
+    of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/accept", WRITE, Some(EndpointChanged)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/delete", WRITE, Some(EndpointDeleted)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/enable", WRITE, Some(EndpointEnabled)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/disable", WRITE, Some(EndpointDisabled)),

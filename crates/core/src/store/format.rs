@@ -6,7 +6,7 @@
 pub use crate::observe::store_status::MigrationStep;
 
 /// The format that an empty store starts in.
-pub const FORMAT_NEWEST: u64 = 7;
+pub const FORMAT_NEWEST: u64 = 8;
 
 /// The first format with compressed bodies and packed summaries.
 pub const FORMAT_COMPACT: u64 = 4;
@@ -77,3 +77,8 @@ pub const FORMAT_JOINED_REPLAYS: u64 = 7;
 /// name their workspace. A release of format 6 would send missed events twice, and refuse the cursors.
 #[doc(hidden)]
 pub const FORMAT_ORDERED_LOG: u64 = 7;
+
+/// The first format in which a replay's filter can leave out discarded events. A deliverer of format 7 would ignore that, and
+/// send them.
+#[doc(hidden)]
+pub const FORMAT_REPLAYS_WITHOUT_DISCARDED: u64 = 8;
