@@ -38,11 +38,11 @@ async fn an_empty_store_starts_in_the_newest_format_and_processes_of_every_role_
         processes.push(installation.clone().with("RECADERO_ROLES", role).serve().await);
     }
     let meta = meta(&redis).await;
-    assert_eq!((meta["schema"].as_str(), gauges(&processes[0]).await), ("7", (8.0, 0.0)));
+    assert_eq!((meta["schema"].as_str(), gauges(&processes[0]).await), ("8", (8.0, 0.0)));
     let registered = meta.iter().filter(|(field, _)| field.starts_with("process:"));
     let versions: Vec<_> =
         registered.map(|(_, process)| process.split(' ').skip(1).take(2).collect::<Vec<_>>()).collect();
-    assert_eq!(versions, [["7", env!("CARGO_PKG_VERSION")]; 4]);
+    assert_eq!(versions, [["8", env!("CARGO_PKG_VERSION")]; 4]);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -196,10 +196,10 @@ async fn a_process_of_any_role_stops_when_the_format_becomes_one_that_it_cannot_
     for role in ["api", "router"] {
         processes.push(installation.clone().with("RECADERO_ROLES", role).serve().await);
     }
-    redis.cli(&["HSET", "recadero:meta", "schema", "8"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "9"]).await;
     for mut process in processes {
         assert_eq!(process.wait(TIMEOUT).await, 2);
-        assert!(process.log().contains("schema version 8,") && process.log().contains("use a newer release"));
+        assert!(process.log().contains("schema version 9,") && process.log().contains("use a newer release"));
     }
 }
 
