@@ -107,7 +107,7 @@ async fn prepare(service: &Service, operation: &Operation) -> Prepared {
         event,
         body: match (operation.method, name) {
             ("PUT", "{channel}") => text(r#"{"url":"https://new.example/"}"#),
-            ("PUT", _) => text(r#"{"plan":"advanced"}"#),
+            ("PUT", _) | ("PATCH", "{workspace}") => text(r#"{"plan":"advanced"}"#),
             ("PATCH", _) => text(r#"{"url":"https://new.example/"}"#),
             (_, "tokens" | "staff-tokens") => text(r#"{"name":"ERP"}"#),
             (_, "endpoints") => text(r#"{"url":"https://new.example/","events":["*"]}"#),

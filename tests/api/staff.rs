@@ -67,6 +67,7 @@ async fn no_staff_token_can_do_what_needs_an_administrator(kind: StoreKind) {
         ("DELETE", &own),
         ("POST", "/v1/workspaces/acme/tokens"),
         ("PUT", "/v1/workspaces/acme"),
+        ("PATCH", "/v1/workspaces/acme"),
         ("DELETE", "/v1/workspaces/acme"),
         ("GET", "/v1/rejected"),
     ] {

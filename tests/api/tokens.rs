@@ -114,6 +114,7 @@ async fn workspace_tokens_cannot_make_admin_requests(kind: StoreKind) {
     for (method, path, body) in [
         ("GET", "/v1/workspaces", ""),
         ("PUT", "/v1/workspaces/acme", r#"{"plan":"enterprise"}"#),
+        ("PATCH", "/v1/workspaces/acme", r#"{"plan":"enterprise"}"#),
         ("DELETE", "/v1/workspaces/acme", ""),
         ("POST", "/v1/workspaces/acme/tokens", "{}"),
         ("POST", "/v1/workspaces/acme/tokens/revoke-all", ""),

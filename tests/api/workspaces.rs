@@ -13,6 +13,8 @@ use crate::service::{Service, StoreKind};
 
 promises! {
     a_workspace_can_be_created_changed_and_deleted,
+    a_patch_changes_only_the_fields_that_are_sent_and_null_resets_one,
+    concurrent_patches_of_different_fields_all_take_effect,
     a_deletion_answers_204_if_the_client_prefers_a_minimal_response,
     workspaces_are_listed_in_pages_and_found_by_name,
     the_quota_shows_failures_by_endpoint,
@@ -42,6 +44,49 @@ async fn a_workspace_can_be_created_changed_and_deleted(kind: StoreKind) {
     let receipt = json!({"started_at": now, "ended_at": now, "endpoints": 0, "waiting_events": 0});
     assert_eq!((deleted.status, deleted.body), (200, receipt));
     assert!(service.delete("/v1/workspaces/w.1").await.problem().starts_with("404 not_found "));
+}
+
+/// A value for each setting that differs from its default.
+fn all_settings() -> Value {
+    json!({
+        "plan": "enterprise", "name": "Acmé", "notify": ["a@b.example"], "locale": "es", "keep_payloads": false,
+        "log_days": 3, "rate": {"events": 5, "per_seconds": 2, "burst": 3},
+    })
+}
+
+async fn a_patch_changes_only_the_fields_that_are_sent_and_null_resets_one(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = "/v1/workspaces/w";
+    assert_eq!(service.patch(path, r#"{"plan":"advanced"}"#).await.status, 404);
+    let defaults = service.put(path, r#"{"plan":"advanced"}"#).await.body;
+    let mut expected = service.put(path, &all_settings().to_string()).await.body;
+    expected["plan"] = json!("advanced");
+    expected["rate"]["events"] = json!(9);
+    assert_eq!(service.patch(path, r#"{"plan":"advanced","rate":{"events":9}}"#).await.body, expected);
+    let entry = service.get(&format!("{path}/audit")).await.body["data"][0].take();
+    assert_eq!(entry["fields"], json!(["plan", "rate"]), "{entry}");
+
+    for invalid in [r#"{"plan":null}"#, r#"{"name":"New","log_days":0}"#, r#"{"locale":"fr"}"#, r#"{"nmae":""}"#] {
+        assert_eq!(service.patch(path, invalid).await.status, 422, "{invalid}");
+    }
+    assert_eq!(service.patch(path, "{}").await.body, expected);
+    for field in ["name", "notify", "locale", "keep_payloads", "log_days", "rate"] {
+        expected[field] = defaults[field].clone();
+        service.patch(path, &json!({field: null}).to_string()).await;
+        assert_eq!(service.get(path).await.body, expected, "{field}");
+    }
+}
+
+async fn concurrent_patches_of_different_fields_all_take_effect(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = "/v1/workspaces/w";
+    let settings = all_settings();
+    let expected = service.put(path, &settings.to_string()).await.body;
+    service.put(path, r#"{"plan":"advanced"}"#).await;
+    let bodies: Vec<_> =
+        settings.as_object().unwrap().iter().map(|(field, value)| json!({field: value}).to_string()).collect();
+    futures_util::future::join_all(bodies.iter().map(|body| service.patch(path, body))).await;
+    assert_eq!(service.get(path).await.body, expected);
 }
 
 async fn a_deletion_answers_204_if_the_client_prefers_a_minimal_response(kind: StoreKind) {

@@ -46,14 +46,19 @@ use crate::{RedisStore, stored_config};
 #[async_trait]
 impl AdminStore for RedisStore {
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
-        let put = |store: Self| async move {
-            let stored = store.writers.change(workspace, || store.try_put_workspace(workspace, record)).await?;
-            for route in &stored.to_apply {
-                store.apply_workspace(workspace, &route.endpoint, stored.regains_webhooks).await?;
-            }
-            Ok(())
+        self.put_workspace_over(workspace, record, &|_| true).await.map(drop)
+    }
+
+    async fn put_workspace_if(
+        &self,
+        workspace: &WorkspaceId,
+        expected: Option<&Workspace>,
+        record: &Workspace,
+    ) -> Result<bool> {
+        let is_expected = |stored: Option<&str>| {
+            stored.and_then(|json| serde_json::from_str::<Workspace>(json).ok()).as_ref() == expected
         };
-        self.change(StoreOperation::PutWorkspace, self.partition(workspace), put).await
+        self.put_workspace_over(workspace, record, &is_expected).await
     }
 
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>> {
@@ -176,11 +181,16 @@ impl AdminStore for RedisStore {
 }
 
 /// The work that remains after a workspace was stored.
+#[derive(Default)]
 struct StoredWorkspace {
+    is_written: bool,
     /// The endpoints that have to adopt its new settings.
     to_apply: Vec<Route>,
     regains_webhooks: bool,
 }
+
+/// Says whether a workspace's stored record, as JSON, may be replaced.
+type MayReplace<'a> = &'a (dyn Fn(Option<&str>) -> bool + Sync);
 
 /// The routing of a workspace, as it is stored, and the version that a change gives it.
 struct RoutingToChange {
@@ -196,9 +206,32 @@ struct Deletion {
     dropped: Option<u64>,
 }
 
-/// The methods that begin with `try_` return `None` if the routing or the lanes have changed since they read them.
+/// The methods that begin with `try_` return `None` if what they have read has changed before they write.
 impl RedisStore {
-    async fn try_put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<Option<StoredWorkspace>> {
+    /// Returns whether the record was written.
+    async fn put_workspace_over(
+        &self,
+        workspace: &WorkspaceId,
+        record: &Workspace,
+        may_replace: MayReplace<'_>,
+    ) -> Result<bool> {
+        let put = |store: Self| async move {
+            let stored =
+                store.writers.change(workspace, || store.try_put_workspace(workspace, record, may_replace)).await?;
+            for route in &stored.to_apply {
+                store.apply_workspace(workspace, &route.endpoint, stored.regains_webhooks).await?;
+            }
+            Ok(stored.is_written)
+        };
+        self.change(StoreOperation::PutWorkspace, self.partition(workspace), put).await
+    }
+
+    async fn try_put_workspace(
+        &self,
+        workspace: &WorkspaceId,
+        record: &Workspace,
+        may_replace: MayReplace<'_>,
+    ) -> Result<Option<StoredWorkspace>> {
         let RoutingToChange { mut routing, stored, next_version } = self.routing_to_change(workspace).await?;
         let read_version = routing.version;
         let (plans, plan) = (&self.policy.plans, Some(record.plan.as_str()));
@@ -207,10 +240,15 @@ impl RedisStore {
             routing.version = next_version;
             routing.plan = Some(record.plan.clone());
         }
-        let previous = self.workspace_field(workspace, "record").await?.unwrap_or_default();
+        let previous = self.workspace_field(workspace, "record").await?;
+        if !may_replace(previous.as_deref()) {
+            return Ok(Some(StoredWorkspace::default()));
+        }
+        let previous = previous.unwrap_or_default();
         let put = PutWorkspace {
             routing: routing_change(read_version, &routing, &stored),
             record: to_json_over(record, previous.as_bytes()).into(),
+            read_record: previous,
             plan: record.plan.clone(),
             regains_webhooks,
             rate: record.rate.map(rate_text).unwrap_or_default(),
@@ -218,7 +256,7 @@ impl RedisStore {
         };
         let reply = self.connections.run(&self.workspace_call(workspace, &put)).await?;
         let to_apply = if reply.concerns_endpoints { routing.routes } else { Vec::new() };
-        Ok((!reply.has_routing_changed).then_some(StoredWorkspace { to_apply, regains_webhooks }))
+        Ok((!reply.is_outdated).then_some(StoredWorkspace { is_written: true, to_apply, regains_webhooks }))
     }
 
     async fn try_put_endpoint(

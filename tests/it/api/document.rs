@@ -115,7 +115,9 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
     schemas["NewToken"]["properties"]["page"] = json!({"type": "null"});
     // The document has the rules for these texts in words. The fuzzer sends some that are surely valid.
     schemas["EndpointUrl"]["pattern"] = json!("^https://[a-z]{1,20}\\.example/[A-Za-z0-9._~!$&'()*+,;=:@/?-]{0,20}$");
-    schemas["NewWorkspace"]["properties"]["notify"]["items"]["pattern"] = json!("^[a-z]{1,20}@[a-z]{1,20}\\.example$");
+    for request in ["NewWorkspace", "WorkspaceChange"] {
+        schemas[request]["properties"]["notify"]["items"]["pattern"] = json!("^[a-z]{1,20}@[a-z]{1,20}\\.example$");
+    }
     for request in ["NewEndpoint", "EndpointChange"] {
         schemas[request]["properties"]["external_id"]["pattern"] = json!("^[!-~]([ -~]*[!-~])?$");
     }

@@ -61,6 +61,7 @@ pub const OPERATIONS: &[Operation] = &[
     of("GET", "/v1/workspaces", Access::Staff, None),
     of("GET", "/v1/workspaces/{workspace}", READ, None),
     of("PUT", "/v1/workspaces/{workspace}", Access::Admin, Some(WorkspaceChanged)),
+    of("PATCH", "/v1/workspaces/{workspace}", Access::Admin, Some(WorkspaceChanged)),
     of("DELETE", "/v1/workspaces/{workspace}", Access::Admin, Some(WorkspaceDeleted)),
     of("POST", "/v1/workspaces/{workspace}/check", WRITE, None),
     of("GET", "/v1/workspaces/{workspace}/quota", READ, None),

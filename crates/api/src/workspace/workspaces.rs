@@ -23,16 +23,19 @@ use utoipa::ToSchema;
 
 use crate::access::auth::{Admin, Staff};
 use crate::document::schemas;
-use crate::request::body::{Body, integer_or_null, not_null};
+use crate::request::body::{Body, Integer, integer_or_null, not_null, patch_or_default};
 use crate::request::fields;
 use crate::request::page::{Page, PageParams, Params};
 use crate::request::path::WorkspacePath;
 use crate::request::prefer::Prefer;
 use crate::setup::rate::{RateChange, RateView};
-use crate::{Code, Errors, Problem, ProblemReason, Service, audit};
+use crate::{Code, Errors, Problem, ProblemReason, Service, audit, problem};
 
 /// How many workspaces of a page are read from the store at the same time.
 const RECORDS_AT_ONCE: usize = 16;
+
+/// How often a change starts again because another request has changed the workspace first.
+const CHANGE_ATTEMPTS_MAX: usize = 16;
 
 const NOT_SET_UP: &str = "This workspace was not set up, so check its id. Any history that the archive has under this id is \
     erased, and later events are discarded until a PUT or a new endpoint creates the workspace";
@@ -83,6 +86,65 @@ impl Settings {
                 log_days: errors.check(self.log_days.map(fields::log_days).transpose()),
             },
         };
+        errors.finish().map(|()| record)
+    }
+}
+
+/// A change of a workspace. A field that is missing keeps its value, and null sets the default value.
+#[derive(Clone, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WorkspaceChange {
+    /// The plan of the workspace. Letter case does not matter. It cannot be null.
+    #[schema(value_type = String, required = false, pattern = "^[A-Za-z0-9._-]{1,64}$", example = "advanced")]
+    #[serde(default, deserialize_with = "not_null")]
+    plan: Option<String>,
+    #[schema(schema_with = schemas::workspace_name, required = false)]
+    #[serde(default, deserialize_with = "patch_or_default")]
+    name: Option<String>,
+    #[schema(schema_with = schemas::notify, required = false)]
+    #[serde(default, deserialize_with = "patch_or_default")]
+    notify: Option<Vec<String>>,
+    /// The language of notices: `en` or `es`. Null means `en`.
+    #[schema(value_type = Option<String>, pattern = "^(en|es)$")]
+    #[serde(default, deserialize_with = "patch_or_default")]
+    locale: Option<Option<String>>,
+    #[schema(schema_with = schemas::workspace_rate, required = false)]
+    #[serde(default, deserialize_with = "patch_or_default")]
+    rate: Option<Option<RateChange>>,
+    /// Whether payloads of delivered events are kept, for viewing and resending. Null means `true`.
+    #[schema(value_type = Option<bool>)]
+    #[serde(default, deserialize_with = "patch_or_default")]
+    keep_payloads: Option<Option<bool>>,
+    /// The maximum age of the logs in days. With null, only the operator's limit applies.
+    #[schema(value_type = Option<u16>, minimum = 1, maximum = 3650)]
+    #[serde(default, deserialize_with = "patch_or_default")]
+    log_days: Option<Option<Integer<u16>>>,
+}
+
+impl WorkspaceChange {
+    fn apply(self, mut record: Workspace, plans: &Plans) -> Result<Workspace, Problem> {
+        let mut errors = Errors::default();
+        if let Some(plan) = self.plan {
+            record.plan = errors.check(fields::plan(plans, &plan));
+        }
+        if let Some(name) = self.name {
+            record.name = errors.check(fields::text("name", name, fields::NAME_CHARS_MAX));
+        }
+        if let Some(notify) = self.notify {
+            record.notify = errors.check(fields::notify(notify));
+        }
+        if let Some(locale) = self.locale {
+            record.locale = errors.check(fields::locale(locale.unwrap_or_else(default_locale)));
+        }
+        if let Some(rate) = self.rate {
+            record.rate = errors.check(rate.map(|rate| rate.apply(record.rate)).transpose());
+        }
+        if let Some(keep_payloads) = self.keep_payloads {
+            record.retention.deletes_payloads = keep_payloads == Some(false);
+        }
+        if let Some(days) = self.log_days {
+            record.retention.log_days = errors.check(days.map(|Integer(days)| fields::log_days(days)).transpose());
+        }
         errors.finish().map(|()| record)
     }
 }
@@ -211,7 +273,7 @@ pub async fn list(
 /// Create or replace a workspace
 ///
 /// Sets all fields: those that you leave out get their default values. Requires an admin token, because the platform
-/// decides about the plan.
+/// decides about the plan. To change only some fields, use `PATCH`.
 #[utoipa::path(
     put,
     path = "/v1/workspaces/{workspace}",
@@ -228,6 +290,33 @@ pub async fn put(
     Body(settings): Body<Settings>,
 ) -> Result<Json<WorkspaceView>, Problem> {
     let state = service.set_workspace(&workspace, settings).await?;
+    Ok(Json(WorkspaceView::new(workspace, state)))
+}
+
+/// Update a workspace
+///
+/// Changes only the fields that you send. Null resets a field to its default value, except `plan`. Requires an admin token.
+#[utoipa::path(
+    patch,
+    path = "/v1/workspaces/{workspace}",
+    operation_id = "change_workspace",
+    tag = "Workspaces",
+    params(WorkspacePath),
+    request_body = WorkspaceChange,
+    responses(
+        (status = 200, body = WorkspaceView),
+        (status = 409, description = "`conflict`: many other requests changed the workspace at the same time",
+            body = problem::Body, content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn patch(
+    State(service): State<Arc<Service>>,
+    _: Admin,
+    WorkspacePath(workspace): WorkspacePath,
+    Body(change): Body<WorkspaceChange>,
+) -> Result<Json<WorkspaceView>, Problem> {
+    let apply = |record| change.clone().apply(record, &service.policy.plans);
+    let state = service.change_workspace(&workspace, apply).await?;
     Ok(Json(WorkspaceView::new(workspace, state)))
 }
 
@@ -326,7 +415,37 @@ impl Service {
     async fn set_workspace(&self, workspace: &WorkspaceId, settings: Settings) -> Result<WorkspaceState, Problem> {
         let record = settings.check(&self.policy.plans)?;
         let before = self.store.workspace(workspace).await?.unwrap_or_default();
-        audit::describe_workspace_change(&before, &record);
+        self.prepare_workspace_change(workspace, &before, &record).await?;
+        self.store.put_workspace(workspace, &record).await?;
+        Ok(self.state_of(Some(record)))
+    }
+
+    /// Changes some settings of an existing workspace, without undoing a concurrent change of the others.
+    async fn change_workspace(
+        &self,
+        workspace: &WorkspaceId,
+        change: impl Fn(Workspace) -> Result<Workspace, Problem>,
+    ) -> Result<WorkspaceState, Problem> {
+        for _ in 0..CHANGE_ATTEMPTS_MAX {
+            let before = self.find_workspace(workspace).await?.ok_or_else(no_workspace)?;
+            let record = change(before.record.clone())?;
+            self.prepare_workspace_change(workspace, &before.record, &record).await?;
+            let expected = before.is_set.then_some(&before.record);
+            if self.store.put_workspace_if(workspace, expected, &record).await? {
+                return Ok(self.state_of(Some(record)));
+            }
+        }
+        Err(Problem::new(Code::Conflict, "other requests are changing this workspace; try again"))
+    }
+
+    /// Tells the audit log and the archive about settings that are about to be stored.
+    async fn prepare_workspace_change(
+        &self,
+        workspace: &WorkspaceId,
+        before: &Workspace,
+        record: &Workspace,
+    ) -> Result<(), Problem> {
+        audit::describe_workspace_change(before, record);
         if before.retention != record.retention {
             // What the workspace does not keep must not return from files that were not cleaned yet, even if the setting is
             // changed back or lost with the store.
@@ -336,8 +455,7 @@ impl Service {
                 }
             }
         }
-        self.store.put_workspace(workspace, &record).await?;
-        Ok(self.state_of(Some(record)))
+        Ok(())
     }
 
     /// Deletes a workspace with everything in it, and revokes its tokens.
@@ -390,13 +508,10 @@ impl Service {
         self.store.workspace(workspace).await?.ok_or_else(no_workspace)
     }
 
-    /// Sets the rate for endpoints of a workspace that have none of their own. The other settings stay, unless they are
-    /// replaced at the same moment.
+    /// Sets the rate for endpoints of a workspace that have none of their own. The other settings stay.
     pub async fn set_workspace_rate(&self, workspace: &WorkspaceId, rate: Option<Rate>) -> Result<(), Problem> {
-        let before = self.existing_workspace(workspace).await?;
-        let record = Workspace { rate, ..before.clone() };
-        audit::describe_workspace_change(&before, &record);
-        Ok(self.store.put_workspace(workspace, &record).await?)
+        self.existing_workspace(workspace).await?;
+        self.change_workspace(workspace, |record| Ok(Workspace { rate, ..record })).await.map(drop)
     }
 
     /// Returns an error unless the workspace's plan includes webhooks.

@@ -23,6 +23,19 @@ pub trait AdminStore: Send + Sync {
     /// - The routing version increases if the plan has changed, also from no plan to the first one.
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()>;
 
+    /// Like [`Self::put_workspace`], but only if the stored record is the expected one. Returns whether it was. The default
+    /// cannot compare, and always writes.
+    #[doc(hidden)]
+    async fn put_workspace_if(
+        &self,
+        workspace: &WorkspaceId,
+        _expected: Option<&Workspace>,
+        record: &Workspace,
+    ) -> Result<bool> {
+        self.put_workspace(workspace, record).await?;
+        Ok(true)
+    }
+
     /// Deletes a workspace with its endpoints and their events. Returns the number of events that were dropped, or
     /// `None` if the workspace does not exist.
     ///

@@ -15,31 +15,27 @@ use recadero_core::store::scans::{Discard, Enabling};
 use recadero_core::store::{AdminStore, Result};
 
 use super::MemoryStore;
-use super::state::{CurrentEvent, EndpointState, Lane, is_wanted};
+use super::state::{CurrentEvent, EndpointState, Lane, State, is_wanted};
 
 #[async_trait]
 impl AdminStore for MemoryStore {
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
-        let mut state = self.lock();
-        let (workspaces, mut operation) = state.change();
-        let workspace = workspaces.entry(workspace.clone()).or_default();
-        if workspace.plan() != Some(&record.plan) {
-            workspace.raise_routing_version(operation.now_ms);
-        }
-        workspace.record = Some(record.clone());
-        workspace.is_deleted = false;
-        let is_paused = !operation.policy.plans.includes_webhooks(workspace.plan());
-        for endpoint in workspace.endpoints.values_mut() {
-            let is_resumed = endpoint.is_paused && !is_paused;
-            endpoint.is_paused = is_paused;
-            if is_resumed {
-                endpoint.release_lanes(&mut operation, Lane::is_held);
-            }
-            if endpoint.config.rate.is_none() {
-                endpoint.set_rate(record.rate, &mut operation);
-            }
-        }
+        set_record(&mut self.lock(), workspace, record);
         Ok(())
+    }
+
+    async fn put_workspace_if(
+        &self,
+        workspace: &WorkspaceId,
+        expected: Option<&Workspace>,
+        record: &Workspace,
+    ) -> Result<bool> {
+        let mut state = self.lock();
+        let is_expected = state.workspaces.get(workspace).and_then(|it| it.record.as_ref()) == expected;
+        if is_expected {
+            set_record(&mut state, workspace, record);
+        }
+        Ok(is_expected)
     }
 
     async fn delete_workspace(&self, id: &WorkspaceId) -> Result<Option<u64>> {
@@ -301,5 +297,26 @@ impl AdminStore for MemoryStore {
             }
         }
         Ok(true)
+    }
+}
+
+fn set_record(state: &mut State, workspace: &WorkspaceId, record: &Workspace) {
+    let (workspaces, mut operation) = state.change();
+    let workspace = workspaces.entry(workspace.clone()).or_default();
+    if workspace.plan() != Some(&record.plan) {
+        workspace.raise_routing_version(operation.now_ms);
+    }
+    workspace.record = Some(record.clone());
+    workspace.is_deleted = false;
+    let is_paused = !operation.policy.plans.includes_webhooks(workspace.plan());
+    for endpoint in workspace.endpoints.values_mut() {
+        let is_resumed = endpoint.is_paused && !is_paused;
+        endpoint.is_paused = is_paused;
+        if is_resumed {
+            endpoint.release_lanes(&mut operation, Lane::is_held);
+        }
+        if endpoint.config.rate.is_none() {
+            endpoint.set_rate(record.rate, &mut operation);
+        }
     }
 }

@@ -5,7 +5,8 @@
 --@keys endpoint key
 --@include frame routing visits
 local workspace = workspaces[1]
-if not is_routing_unchanged(workspace.key, args.routing) then return workspace_reply{has_routing_changed = true} end
+if not is_routing_unchanged(workspace.key, args.routing) then return workspace_reply{is_outdated = true} end
+if (call('HGET', workspace.key, 'record') or '') ~= args.read_record then return workspace_reply{is_outdated = true} end
 local fields = call('HMGET', workspace.key, 'plan', 'enabled', 'disabled', 'rate', 'retention')
 local previous_plan, enabled, disabled, previous_rate, previous_retention = unpack(fields, 1, 5)
 previous_plan = previous_plan or ''

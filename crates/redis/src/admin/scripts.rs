@@ -18,6 +18,8 @@ declare_scripts! {
     PutWorkspace = "put_workspace" {
         routing: RoutingChange,
         record: Bytes,
+        /// The record that it replaces, or empty.
+        read_record: String,
         plan: String,
         /// Whether the plan includes webhooks again.
         regains_webhooks: bool,
@@ -142,7 +144,8 @@ replies! {
     }
 
     struct WorkspaceReply {
-        has_routing_changed: bool,
+        /// Whether the routing or the record has changed since it was read.
+        is_outdated: bool,
         /// Whether the change has to be applied to each endpoint.
         concerns_endpoints: bool,
     }

@@ -14,6 +14,7 @@ use crate::store::store_fixture::{LEASE, SECOND, StoreFixture, ep, lane, ws};
 
 promises! {
     the_record_of_a_workspace_is_stored_unchanged,
+    a_conditional_change_of_a_workspace_needs_the_current_record,
     workspaces_are_listed_in_byte_order_with_paging_and_search,
     the_routing_version_increases_only_when_the_plan_or_endpoints_change,
     endpoints_are_listed_in_order_of_creation,
@@ -48,6 +49,17 @@ async fn the_record_of_a_workspace_is_stored_unchanged(open: &Open) {
     fixture.store.put_workspace(&ws("w"), &record).await.expect("put_workspace");
     assert_eq!(fixture.store.workspace(&ws("w")).await.expect("workspace"), Some(record));
     assert_eq!(fixture.store.workspace(&ws("none")).await.expect("workspace"), None);
+}
+
+async fn a_conditional_change_of_a_workspace_needs_the_current_record(open: &Open) {
+    let fixture = StoreFixture::open(open).await;
+    let [a, b, c] = ["a", "b", "c"].map(|name| Workspace { name: name.to_owned(), ..workspace_on("advanced") });
+    for (expected, record, is_written) in
+        [(Some(&a), &c, false), (None, &a, true), (None, &c, false), (Some(&a), &b, true), (Some(&a), &c, false)]
+    {
+        assert_eq!(fixture.store.put_workspace_if(&ws("new"), expected, record).await.expect("put"), is_written);
+    }
+    assert_eq!(fixture.store.workspace(&ws("new")).await.expect("workspace"), Some(b));
 }
 
 async fn workspaces_are_listed_in_byte_order_with_paging_and_search(open: &Open) {
