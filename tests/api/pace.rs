@@ -16,6 +16,9 @@ promises!(
     fields_of_a_rate_change_separately_and_the_workspace_rate_is_the_default,
     an_endpoint_shows_how_long_its_backlog_takes_at_its_rate,
     an_endpoint_says_from_its_measured_speeds_whether_it_catches_up,
+    no_forecast_covers_a_time_in_which_a_gentle_start_held_events_back,
+    a_slow_receiver_gets_its_forecast_during_a_gentle_start,
+    no_forecast_covers_a_time_in_which_the_receiver_was_failing,
     a_failing_endpoint_shows_its_next_attempt,
     a_recovering_endpoint_shows_its_next_attempt,
     the_webhook_form_sets_and_removes_the_rate,
@@ -137,6 +140,62 @@ async fn an_endpoint_says_from_its_measured_speeds_whether_it_catches_up(kind: S
     }
     service.post(&format!("{path}/disable"), "").await;
     assert!(service.get(&path).await.body["health"].get("forecast").is_none());
+}
+
+/// An endpoint that was just enabled with 60 events, which have waited for a minute.
+async fn just_enabled(kind: StoreKind, gentle_enable: bool, fields: Value) -> (Service, String) {
+    let service = Service::with_policy(kind, Policy { gentle_enable, ..Policy::default() }).await;
+    let path = create(&service, fields).await;
+    service.post(&format!("{path}/disable"), "").await;
+    for number in 0..60 {
+        service.append(&path, &format!("old-{number}")).await;
+    }
+    service.pass(Duration::from_secs(60));
+    service.post(&format!("{path}/enable"), "").await;
+    (service, path)
+}
+
+/// Delivers one event per second, with a round of maintenance after each. Returns the endpoint's health.
+async fn deliver(service: &Service, path: &str, events: u64, request_ms: u64) -> Value {
+    for _ in 0..events {
+        service.pass(Duration::from_secs(1));
+        service.attempt_for(path, request_ms).await;
+        paced_endpoints(service).await;
+    }
+    service.get(path).await.body["health"].take()
+}
+
+async fn no_forecast_covers_a_time_in_which_a_gentle_start_held_events_back(kind: StoreKind) {
+    let (service, path) = just_enabled(kind, true, json!({"rate": {"events": 4}})).await;
+    let mut browser = Browser::of(&service, "acme", true).await;
+    deliver(&service, &path, 1, 10).await;
+    service.pass(Duration::from_secs(1));
+    service.refuse_in(&path, 0, AfterFailure::Drop).await;
+    let health = deliver(&service, &path, 10, 10).await;
+    assert_eq!((&health["state"], health.get("forecast")), (&json!("starting"), None));
+    assert!(health["detail"].as_str().unwrap().ends_with("speeds up in about 5 seconds"), "{health}");
+    let page = browser.get(&path.replace("/v1", "/console")).await.text;
+    assert!(page.contains("we are sending slowly to protect your server"), "{page}");
+
+    // The start ends at the configured rate.
+    let health = deliver(&service, &path, 7, 10).await;
+    assert_eq!((&health["state"], health.get("forecast")), (&json!("paced"), None));
+    assert!(deliver(&service, &path, 5, 10).await["forecast"].is_object());
+}
+
+async fn a_slow_receiver_gets_its_forecast_during_a_gentle_start(kind: StoreKind) {
+    let (service, path) = just_enabled(kind, true, json!({})).await;
+    let health = deliver(&service, &path, 12, 1_000).await;
+    assert_eq!((&health["state"], &health["forecast"]["catch_up_seconds"]), (&json!("starting"), &json!(48)));
+}
+
+async fn no_forecast_covers_a_time_in_which_the_receiver_was_failing(kind: StoreKind) {
+    let (service, path) = just_enabled(kind, false, json!({})).await;
+    deliver(&service, &path, 1, 10).await;
+    service.attempt(&path, TIMED_OUT, RETRY).await;
+    paced_endpoints(&service).await;
+    service.pass(Duration::from_secs(30));
+    assert_eq!(deliver(&service, &path, 9, 10).await["forecast"]["catch_up_seconds"], 50);
 }
 
 async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {

@@ -389,6 +389,13 @@ const PATCHES: &[Patch] = &[
         wrong: "",
     },
     Patch {
+        bug: Bug::SlowsAtLowestPace,
+        file: "crates/core/src/settings/pace.rs",
+        correct: "start.pace > 1",
+        wrong: "start.pace = start.pace.max(2);
+                true",
+    },
+    Patch {
         bug: Bug::AbruptStart,
         file: "crates/core/src/settings/pace.rs",
         correct: "self.start.map(|start| start.pace)",

@@ -70,6 +70,7 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             (20_010, publish(1)),
             (24_000, Action::StoreOutage { for_ms: 20_000 }),
         ],
+        Bug::SlowsAtLowestPace => return Some(crate::regressions::enabled_too_early()),
         Bug::EvictsInTotalOutage => return Some(crate::regressions::full_store_in_a_total_outage()),
         _ => return None,
     };
@@ -161,6 +162,7 @@ bugs! {
     gone_ignored GoneIgnored 20,
     rate_ignored RateIgnored 2,
     abrupt_start AbruptStart 42,
+    slows_at_lowest_pace SlowsAtLowestPace 0,
     recovery_uses_attempt RecoveryUsesAttempt 36,
     recovers_manual RecoversManual 4,
     restores_overtaken RestoresOvertaken 33,

@@ -128,3 +128,20 @@ pub fn full_store_in_a_total_outage() -> Scenario {
 fn a_total_egress_outage_evicts_no_event() {
     assert_no_violation(&full_store_in_a_total_outage());
 }
+
+/// An endpoint is enabled with a backlog while its receiver still fails.
+pub fn enabled_too_early() -> Scenario {
+    let actions = vec![
+        (0, Action::SetBehaviour { endpoint: 0, behaviour: Behaviour::Status(500) }),
+        (0, Action::Disable { endpoint: 0 }),
+        (1_000, Action::Publish { workspace: 0, contacts: vec![Some(1); 9] }),
+        (5_000, Action::Enable { endpoint: 0, discard: false }),
+        (60_000, Action::SetBehaviour { endpoint: 0, behaviour: Behaviour::Healthy }),
+    ];
+    Scenario { actions, ..empty_scenario() }
+}
+
+#[test]
+fn failures_at_the_lowest_pace_do_not_slow_down_a_gentle_start() {
+    assert_no_violation(&enabled_too_early());
+}

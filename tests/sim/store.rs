@@ -261,6 +261,7 @@ impl SimStore {
             if self.newest_log_row(&commit.lane).await > row_before {
                 self.trace_commit(commit, &result, row_before, backlog_before).await;
                 self.check_consequence(commit, &result, row_before).await;
+                self.trace_slowed_start(&commit.lane).await;
             }
             if let NextStep::Next(lease) = &result.next_step {
                 self.trace_claim(process, lease);
@@ -402,6 +403,13 @@ impl SimStore {
             return None;
         }
         Some(self.memory.endpoint(&lane.workspace, &lane.endpoint).await.unwrap()?.backlog_events)
+    }
+
+    async fn trace_slowed_start(&self, lane: &LaneId) {
+        let endpoint = self.memory.endpoint(&lane.workspace, &lane.endpoint).await.unwrap();
+        if endpoint.and_then(|it| it.health.pace.start).is_some_and(|start| start.steady_until_ms > 0) {
+            self.trace.record(TraceEvent::StartSlowed { endpoint: lane.endpoint.to_string() });
+        }
     }
 
     async fn check_consequence(&self, commit: &Commit, result: &CommitResult, row_before: u64) {
@@ -726,6 +734,14 @@ impl OutboxStore for Connection {
 impl AdminStore for Connection {
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
         self.memory().put_workspace(workspace, record).await
+    }
+    async fn put_workspace_if(
+        &self,
+        workspace: &WorkspaceId,
+        expected: Option<&Workspace>,
+        record: &Workspace,
+    ) -> Result<bool> {
+        self.memory().put_workspace_if(workspace, expected, record).await
     }
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>> {
         self.memory().delete_workspace(workspace).await

@@ -444,6 +444,10 @@ pub enum TraceEvent {
         event: String,
         state: Option<&'static str>,
     },
+    /// After a commit, the endpoint's gentle start has a failure on record that delays its increase.
+    StartSlowed {
+        endpoint: String,
+    },
     /// The row of an attempt names another consequence than its commit had.
     WrongConsequence {
         event: String,

@@ -239,6 +239,9 @@ pub enum Bug {
     /// Events within the limits are evicted while another workspace has borrowed memory.
     #[doc(hidden)]
     EvictsBeforeBorrowed,
+    /// A failure at the lowest pace keeps a gentle start from speeding up.
+    #[doc(hidden)]
+    SlowsAtLowestPace,
 }
 
 #[cfg(feature = "testing")]

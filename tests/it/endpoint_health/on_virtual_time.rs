@@ -297,3 +297,59 @@ async fn an_endpoint_that_is_enabled_with_a_large_backlog_stays_enabled_if_it_fa
         assert!(per_second >= 5, "{per_second} events per second");
     }
 }
+
+/// Enables an endpoint with one lane and 3,000 waiting events. `works` says whether the receiver accepts a request, and
+/// each takes 10 ms. Returns the number of failed requests, and the time until no event waits.
+async fn catch_up(works: impl FnMut(Duration) -> bool + Send + 'static) -> (usize, Duration) {
+    const EVENTS: u64 = 3_000;
+    let works = Mutex::new(works);
+    let service = InProcessService::new(Policy::default(), move |request| {
+        let status = if works.lock().unwrap()(request.at) { 200 } else { 503 };
+        Reply::Status(status, Duration::from_millis(10))
+    });
+    let target = service.create_target("a", 1).await;
+    service.store.disable(&target.workspace, &target.endpoint).await.unwrap();
+    service.publish_events(&target, EVENTS).await;
+    advance(SECOND).await;
+    service.store.enable(&target.workspace, &target.endpoint, false).await.unwrap();
+    while service.consequences(&target).await.2 > 0 {
+        assert!(service.now() < 120 * MINUTE, "the endpoint does not catch up");
+        advance(SECOND).await;
+    }
+    let requests = service.requests("a");
+    assert_complete_and_in_order(&requests, EVENTS);
+    let (_, dropped, _) = service.consequences(&target).await;
+    let failures = requests.len() + dropped - EVENTS as usize;
+    println!("{failures} failures, {dropped} dropped, caught up after {} s", service.now().as_secs());
+    (failures, service.now())
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_enabling_a_receiver_that_returns_late_soon_gets_full_speed() {
+    let (failures, time) = catch_up(|at| at > 4 * MINUTE).await;
+    assert_eq!(failures, 6);
+    // The seventh attempt is after 270 seconds, and the events take 30 seconds at full speed.
+    assert!(time < (270 + 30 + 30) * SECOND, "{time:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_enabling_a_receiver_that_flaps_catches_up() {
+    let (failures, time) = catch_up(|at| at.as_secs() % 200 >= 100).await;
+    assert!(failures <= 8 && time < 10 * MINUTE, "{failures} failures in {time:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_enabling_a_receiver_that_collapses_above_20_per_second_stays_enabled() {
+    let mut recent = VecDeque::new();
+    let mut down_until = Duration::ZERO;
+    let works = move |at| {
+        recent.push_back(at);
+        recent.retain(|earlier| *earlier + SECOND > at);
+        if recent.len() > 20 {
+            down_until = at + MINUTE;
+        }
+        at >= down_until
+    };
+    let (failures, time) = catch_up(works).await;
+    assert!(failures <= 10 && time < 15 * MINUTE, "{failures} failures in {time:?}");
+}

@@ -246,6 +246,13 @@ impl Model {
         endpoint.schedule_recovery(&settings, now_ms);
     }
 
+    /// Only a gentle start that has left its lowest pace can have overloaded the receiver.
+    pub fn check_slowed_start(&mut self, id: &str) {
+        if self.endpoint(id).health.gentle_start.as_ref().is_some_and(|start| start.pace == 1) {
+            self.violation(Invariant::Pace, format!("a failure at the lowest pace slows down the start of {id}"));
+        }
+    }
+
     /// Checks a request against the rate of its endpoint, and against the pace of a gentle start.
     pub fn check_pace(&mut self, number: usize) {
         let (now_ms, lease) = (self.now_ms, &self.leases[number]);

@@ -248,6 +248,7 @@ impl Model {
                     self.process(process).crashed = Some(at);
                 }
             }
+            TraceEvent::StartSlowed { endpoint } => self.check_slowed_start(endpoint),
             TraceEvent::ConsumerDisconnected { .. } => self.on_schedule = false,
             TraceEvent::ProcessCrashed { process } => {
                 (self.on_schedule, self.may_repeat) = (false, true);

@@ -29,7 +29,8 @@ pub struct Forecast {
 }
 
 impl Service {
-    /// `None` unless the endpoint is delivering a backlog, and has been measured for long enough.
+    /// `None` unless the endpoint is delivering a backlog, and has been measured for long enough. Also `None` while a
+    /// gentle start sets the speed, which says nothing about the receiver or the future.
     #[doc(hidden)]
     pub async fn forecast(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Forecast>, Problem> {
         // A gentle start lasts for a thousand deliveries, which can take a slow receiver an hour.
@@ -44,6 +45,9 @@ impl Service {
         // A long lane fills its batches, even if the other lanes do not.
         let per_request = endpoint.config.batch.map_or(1, |limits| u64::from(limits.max_events).max(1));
         let Some(request_ms) = deliveries.map(|it| it.row.duration_ms).min() else { return Ok(None) };
+        if endpoint.health.pace.start.is_some_and(|start| start.holds_back(endpoint.config.lanes, request_ms)) {
+            return Ok(None);
+        }
         let rounded = |ms: u64| rounded_up(ms.div_ceil(1_000));
         Ok(progress.outlook(request_ms * 1_000 / per_request).map(|outlook| Forecast {
             delay: rounded(outlook.delay_ms),

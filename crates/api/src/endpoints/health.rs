@@ -47,6 +47,8 @@ pub struct Health {
     pub backlog_time: Option<Duration>,
     /// Whether more events arrive than the rate allows.
     pub is_overloaded: bool,
+    /// How much longer a gentle start keeps the pace that a failure has halved.
+    pub slowed_for: Option<Duration>,
 }
 
 impl Health {
@@ -68,11 +70,13 @@ impl Health {
         // All events that have arrived since the oldest one are still waiting. Their number shows how fast they arrive.
         let age_ms = endpoint.oldest_ms.map_or(0, |oldest_ms| now_ms.saturating_sub(oldest_ms));
         let is_sending = matches!(state, HealthState::Ok | HealthState::Paced);
+        let steady_ms = health.pace.start.map_or(0, |start| start.steady_until_ms.saturating_sub(now_ms));
         Self {
             state,
             next_attempt_ms: endpoint.next_probe_ms.filter(|at_ms| *at_ms > now_ms && state != HealthState::Stopped),
             backlog_time: has_rate.then(|| rounded_up(backlog_us.div_ceil(1_000_000))),
             is_overloaded: is_sending && age_ms >= OVERLOAD_AGE_MIN_MS && backlog_us / 1_000 > age_ms,
+            slowed_for: (steady_ms > 0).then(|| rounded_up(steady_ms.div_ceil(1_000))),
         }
     }
 
@@ -85,7 +89,13 @@ impl Health {
             }
             (HealthState::Failing, _) => Some("waiting for the endpoint to recover".to_owned()),
             (HealthState::Recovering, _) => Some("disabled, and tried again automatically".to_owned()),
-            (HealthState::Starting, _) => Some("just enabled, so events are sent slowly at first".to_owned()),
+            (HealthState::Starting, _) => Some(match self.slowed_for {
+                Some(time) => format!(
+                    "the platform sends slowly after a failure, to protect the receiver, and speeds up in about {}",
+                    Locale::En.duration(time)
+                ),
+                None => "just enabled, so events are sent slowly at first".to_owned(),
+            }),
             (HealthState::Ok | HealthState::Paced, Some(time)) if self.is_overloaded => {
                 Some(format!("more events arrive than the rate allows; at this rate the backlog takes {time}"))
             }

@@ -42,7 +42,10 @@ impl Delay {
         let texts = &texts.delay;
         let backlog_time = health.backlog_time.map(|time| (texts.backlog_time)(&duration(time)));
         let text = match (health.state, backlog_time) {
-            (HealthState::Starting, _) => texts.starting.to_owned(),
+            (HealthState::Starting, _) => match health.slowed_for {
+                Some(time) => (texts.slowed)(&duration(time)),
+                None => texts.starting.to_owned(),
+            },
             (HealthState::Ok | HealthState::Paced, Some(backlog_time)) if health.is_overloaded => {
                 format!("{} {backlog_time}", texts.overloaded)
             }

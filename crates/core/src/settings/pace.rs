@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 /// A gentle start ends at this pace, in events per second.
 pub const FULL_PACE: u32 = 1_000;
 
-/// After a failure, a gentle start keeps its pace for this long. The time doubles with each further failure, up to the
-/// maximum. An endpoint that fails above a certain rate therefore has few failures in the window of the error quota.
+/// After a failure has halved its pace, a gentle start keeps it for this long. The time doubles with each such failure, up to
+/// the maximum. An endpoint that fails above a certain rate therefore has few failures in the window of the error quota.
 pub const STEADY_MS: u64 = 15_000;
 /// The maximum of that time.
 pub const STEADY_MS_MAX: u64 = 600_000;
@@ -72,8 +72,17 @@ pub struct GentleStart {
     pub delivered: u32,
     /// The pace does not increase before this time, in Unix milliseconds.
     pub steady_until_ms: u64,
-    /// The number of failures so far.
+    /// The number of failures that have halved the pace.
     pub failures: u32,
+}
+
+impl GentleStart {
+    /// Whether it sends less than these lanes would, if each request takes this long.
+    #[doc(hidden)]
+    pub fn holds_back(self, lanes: u16, request_ms: u64) -> bool {
+        let busy_lanes = u64::from(self.pace) * request_ms.min(1_000) / 1_000;
+        busy_lanes < u64::from(lanes)
+    }
 }
 
 impl Pace {
@@ -145,13 +154,18 @@ impl Pace {
     }
 
     /// Records a failure that counts. It interrupts a gentle start and halves its pace.
+    ///
+    /// A failure at the lowest pace is no sign of overload, so it does not delay the next increase. Rejected: ending that
+    /// delay after a run of deliveries. A receiver that collapses at speed would fail often enough to be disabled.
     pub fn record_failure(&mut self, now_ms: u64) {
-        if let Some(start) = &mut self.start {
-            let steady_ms = (STEADY_MS << start.failures.min(16)).min(STEADY_MS_MAX);
-            (start.pace, start.delivered) = ((start.pace / 2).max(1), 0);
-            (start.steady_until_ms, start.failures) = (now_ms + steady_ms, start.failures + 1);
-            self.taken_until_us = self.taken_until_us.max((now_ms + PAUSE_MS) * 1_000);
+        let Some(start) = &mut self.start else { return };
+        if start.pace > 1 {
+            start.pace /= 2;
+            start.delivered = 0;
+            start.steady_until_ms = now_ms + (STEADY_MS << start.failures.min(16)).min(STEADY_MS_MAX);
+            start.failures += 1;
         }
+        self.taken_until_us = self.taken_until_us.max((now_ms + PAUSE_MS) * 1_000);
     }
 }
 

@@ -25,10 +25,10 @@ texts! {
         off { en: "No: one event per request", es: "No: un evento por solicitud" }
         /// With the usual duration of a request.
         suggestion(time: &str) {
-            en: format!("Events are piling up because each request to your server takes about {time}. Batches \
-                         would get them there sooner."),
-            es: format!("Los eventos se acumulan porque cada solicitud a tu servidor tarda alrededor de {time}. Con \
-                         lotes llegarían antes."),
+            en: format!("Each request to your server takes about {time}. Batches would get the waiting events there \
+                         sooner."),
+            es: format!("Cada solicitud a tu servidor tarda alrededor de {time}. Con lotes, los eventos en espera \
+                         llegarían antes."),
         }
         set_up { en: "Speed up deliveries", es: "Acelerar las entregas" }
         id { en: "Batch ID", es: "ID del lote" }

@@ -57,8 +57,14 @@ texts! {
     /// What delays the events of an endpoint.
     Delay {
         starting {
-            en: "The webhook was just enabled, so events are sent slowly at first.",
-            es: "El webhook se acaba de habilitar, por lo que al principio los eventos se envían despacio.",
+            en: "The webhook was just enabled. We send slowly at first, to protect your server.",
+            es: "El webhook se acaba de habilitar. Al principio enviamos despacio para proteger tu servidor.",
+        }
+        slowed(time: &str) {
+            en: format!("An attempt failed, so we are sending slowly to protect your server. We will speed up in about \
+                         {time}."),
+            es: format!("Un intento falló, así que estamos enviando despacio para proteger tu servidor. Aceleraremos \
+                         en aproximadamente {time}."),
         }
         backlog_time(time: &str) {
             en: format!("At this rate, the queued events take {time}."),

@@ -30,6 +30,7 @@ promises! {
     after_enabling_the_number_of_attempts_doubles_every_second,
     after_enabling_the_attempts_in_progress_are_limited_as_well,
     a_failure_interrupts_a_gentle_start_and_halves_its_pace,
+    failures_at_the_lowest_pace_do_not_slow_down_a_gentle_start,
     a_gentle_start_ends_at_the_configured_rate,
     a_gentle_start_ends_with_the_backlog,
     without_a_backlog_there_is_no_gentle_start,
@@ -244,6 +245,16 @@ async fn a_failure_interrupts_a_gentle_start_and_halves_its_pace(open: &Open) {
     let next = fixture.due(Pool::Healthy).await.remove(0);
     fixture.fail(&fixture.lease(&next).await).await;
     assert_eq!(attempts_per_second(&fixture, 5).await, [0, 4, 4, 4, 4], "the pace was 8, and does not increase soon");
+}
+
+async fn failures_at_the_lowest_pace_do_not_slow_down_a_gentle_start(open: &Open) {
+    let fixture = enabled_fixture(open, 1, 20, None).await;
+    for _ in 0..3 {
+        fixture.advance(committed_wait(fixture.fail(&fixture.lease(&nth(0)).await).await));
+    }
+    let start = fixture.endpoint("ep_a").await.health.pace.start.expect("a gentle start");
+    assert_eq!((start.steady_until_ms, start.failures), (0, 0));
+    assert_eq!(attempts_per_second(&fixture, 4).await, [1, 2, 4, 8]);
 }
 
 async fn a_gentle_start_ends_at_the_configured_rate(open: &Open) {

@@ -8,6 +8,7 @@ use crate::store::backends::Open;
 use crate::store::store_fixture::{SECOND, StoreFixture, ep, lane, ws};
 
 promises! {
+    the_speed_of_a_postponed_endpoint_is_not_measured,
     a_postponed_lane_waits_until_it_is_given_back_or_its_wait_runs_out,
     a_postponed_endpoint_can_lose_events_until_it_delivers_or_a_minute_has_passed,
     a_new_url_ends_the_wait_of_a_postponed_lane,
@@ -92,4 +93,16 @@ async fn a_new_url_ends_the_wait_of_a_postponed_lane(open: &Open) {
         fixture.store.put_endpoint(&ws("w"), &ep("ep_a"), &config).await.expect("put_endpoint");
         assert_eq!(fixture.due(Pool::Healthy).await.len(), due);
     }
+}
+
+async fn the_speed_of_a_postponed_endpoint_is_not_measured(open: &Open) {
+    let (fixture, lease) = postponed(open, Policy::default()).await;
+    let is_measured = async || {
+        fixture.run_maintenance().await;
+        fixture.store.progress(&ws("w"), &ep("ep_a")).await.expect("progress").is_some()
+    };
+    fixture.advance(10 * SECOND);
+    assert!(!is_measured().await);
+    fixture.store.give_back(&lease.lane, lease.token).await.expect("give_back");
+    assert!(is_measured().await);
 }

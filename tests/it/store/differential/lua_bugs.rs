@@ -162,6 +162,7 @@ const BUGS: &[Bug] = &[
     (61, "health.taken_until_us = taken_until_us + interval_us", "health.taken_until_us = taken_until_us"),
     (61, "health.taken_until_us - token_interval_us(health)", "health.taken_until_us"),
     (61, "health.start_pace * 2, 0", "health.start_pace * 3, 0"),
+    (61, "if health.start_pace > 1 then", "health.start_pace = math.max(health.start_pace, 2) do"),
     (61, "now + wait_ms <= disabled_ms + RECOVERY_MS_MAX", "true"),
     (61, "health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')", "health.can_recover == 1"),
     (61, "if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then", "if policy.gentle_enable == 1 then"),

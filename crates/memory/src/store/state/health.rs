@@ -83,12 +83,14 @@ impl EndpointState {
     }
 
     /// Changes the pace of a gentle start. Lanes that wait for a token of the previous pace give it back and ask again.
+    /// The measured progress belongs to that pace too.
     pub fn change_pace(&mut self, now_ms: u64, change: impl Fn(&mut Pace)) {
         let previous = self.health.pace;
         change(&mut self.health.pace);
         if self.health.pace.token_interval_us() == previous.token_interval_us() {
             return;
         }
+        self.readings = None;
         let first_ms = self.lanes.values().filter(|lane| lane.has_token).filter_map(Lane::due_ms).min();
         if let Some(first_ms) = first_ms {
             self.health.pace = Pace { taken_until_us: first_ms * 1_000, ..previous };

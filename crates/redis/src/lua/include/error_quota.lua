@@ -3,12 +3,14 @@
 --@records failure scope
 --@constants TOKEN_FAILURE_INTERVAL_MS
 
--- Interrupts a gentle start and halves its pace.
+-- Interrupts a gentle start and halves its pace. A failure at the lowest pace is no sign of overload.
 local function slow_down(endpoint)
   local health, interval_us = endpoint.health, token_interval_us(endpoint.health)
-  local steady_ms = math.min(STEADY_MS * 2 ^ math.min(health.start_failures, 16), STEADY_MS_MAX)
-  health.start_pace, health.start_delivered = math.max(1, math.floor(health.start_pace / 2)), 0
-  health.steady_until_ms, health.start_failures = now + steady_ms, health.start_failures + 1
+  if health.start_pace > 1 then
+    local steady_ms = math.min(STEADY_MS * 2 ^ math.min(health.start_failures, 16), STEADY_MS_MAX)
+    health.start_pace, health.start_delivered = math.floor(health.start_pace / 2), 0
+    health.steady_until_ms, health.start_failures = now + steady_ms, health.start_failures + 1
+  end
   renew_tokens(endpoint, interval_us)
   health.taken_until_us = math.max(health.taken_until_us, (now + PAUSE_MS) * 1000)
 end

@@ -122,10 +122,11 @@ local function end_start_if_empty(endpoint)
 end
 
 -- Lanes that wait for a token of the previous pace give it back and ask again. `previous_us` was the time between two
--- tokens.
+-- tokens. The measured progress belongs to that pace too.
 local function renew_tokens(endpoint, previous_us)
   local health, first_ms = endpoint.health, nil
   if token_interval_us(health) == previous_us then return end
+  call('HDEL', endpoint.key, 'readings')
   load_all_lanes(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if lane.state == WAITING_WITH_TOKEN then
