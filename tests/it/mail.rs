@@ -183,10 +183,10 @@ async fn an_e_mail_explains_the_failures_and_contains_no_secret() {
         "5 × HTTP 503",
         "<b>try later</b>",
         "Waiting now: 5 events",
-        "Dropped: 2 events. You can resend all until",
+        "Dropped: 2 events. All are kept until",
         "What happened: Your server answered 503",
         &link,
-        &format!("{}/in\n", sent.receiver.url()),
+        &format!("{}/…\n", sent.receiver.url()),
     ] {
         assert!(body.contains(expected), "{expected:?} in {body}");
     }
@@ -215,7 +215,7 @@ async fn e_mails_are_in_the_language_of_the_workspace() {
     for expected in ["más de 4 intentos de entrega", "5 × HTTP 503", "En espera ahora: 5 eventos", &link] {
         assert!(text(mail).contains(expected), "{expected:?} in {}", text(mail));
     }
-    assert!(html.contains("lang=\"es\"") && html.contains("Habilitar el webhook"), "{html}");
+    assert!(html.contains("lang=\"es\"") && html.contains("Probar y habilitar el webhook"), "{html}");
     sent.find("eva@globex.test", "Webhook con fallos: 127.0.0.1");
 }
 

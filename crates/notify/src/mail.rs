@@ -6,6 +6,7 @@
 
 mod email_body;
 mod facts;
+mod masking;
 
 use std::sync::Arc;
 

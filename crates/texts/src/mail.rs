@@ -75,10 +75,9 @@ texts! {
                 }
                 Occasion::Dropping => {
                     en: "This webhook in {workspace} has missed events. We drop an event when its last attempt fails, \
-                         or when it cannot wait any longer, and do not send it again unless you ask.",
+                         or when it cannot wait any longer, and do not resend it unless you ask.",
                     es: "Hay eventos que no han llegado a este webhook de {workspace}. Descartamos un evento cuando \
-                         falla su último intento o cuando no puede esperar más, y solo lo volvemos a enviar si lo \
-                         pides.",
+                         falla su último intento o cuando no puede esperar más, y solo lo reenviamos si lo pides.",
                 }
                 Occasion::Expiring => {
                     en: "This webhook in {workspace} has missed events that we will soon delete.",
@@ -150,6 +149,11 @@ texts! {
             en: "You can resend all until {dropped_expire}, when the oldest expires.",
             es: "Puedes reenviarlos todos hasta el {dropped_expire}, cuando caduca el más antiguo.",
         }
+        /// The same at a disabled webhook, where enabling keeps their order and resending would not.
+        dropped_kept_note {
+            en: "All are kept until {dropped_expire}, when the oldest expires.",
+            es: "Se conservan todos hasta el {dropped_expire}, cuando caduca el más antiguo.",
+        }
         /// Dropped events that are no longer stored.
         gone { en: "No longer stored", es: "Ya no se conservan" }
         gone_note { en: "These cannot be resent.", es: "No se pueden reenviar." }
@@ -163,25 +167,23 @@ texts! {
             en: format!("Resent copies among them: {copies}. Your server may already have those events."),
             es: format!("Copias reenviadas entre ellos: {copies}. Puede que tu servidor ya tenga esos eventos."),
         }
-        /// Follows the advice to send lost events again.
+        /// Follows the advice to resend lost events.
         history_incomplete {
             en: "The history is incomplete and may lack some of them, so also check whether your system lacks data.",
             es: "El historial está incompleto y podrían faltar algunos, así que comprueba también si a tu sistema le \
                  faltan datos.",
         }
-        send_lost_again {
-            en: "To get the lost events once the webhook works, open its events, choose the dropped ones, and select \
-                 Send again. You first see how many the history has.",
-            es: "Para recuperar los eventos perdidos cuando el webhook funcione, abre sus eventos, elige los \
-                 descartados y selecciona Enviar de nuevo. Antes verás cuántos tiene el historial.",
+        resend_lost {
+            en: "Once the webhook is delivering events, open it and select Resend lost events.",
+            es: "Cuando el webhook esté entregando eventos, ábrelo y selecciona Reenviar los eventos perdidos.",
         }
         /// Follows a warning that events will be deleted, with or without an archive that has them.
         after_deletion(is_archived: bool) -> Text {
             match is_archived {
                 true => {
-                    en: "After that, they can only be sent again from the event history, for up to {archived_for} \
+                    en: "After that, they can only be resent from the event history, for up to {archived_for} \
                          after we received them.",
-                    es: "Después solo podrás volver a enviarlos desde el historial de eventos, hasta {archived_for} \
+                    es: "Después solo podrás reenviarlos desde el historial de eventos, hasta {archived_for} \
                          después de que los recibiéramos.",
                 }
                 false => { en: "After that, they cannot be resent.", es: "Después no podrás reenviarlos." }
@@ -204,10 +206,30 @@ texts! {
             es: "Ayuda al webhook a ponerse al día: sube su ritmo máximo si lo tiene, envía los eventos en lotes, haz \
                  que tu servidor responda más rápido o selecciona menos eventos.",
         }
-        then_enable {
-            en: "Nothing is sent to the webhook until you enable it. The waiting events then arrive in order.",
-            es: "No enviaremos nada al webhook hasta que lo habilites. Entonces llegarán en orden los eventos en \
-                 espera.",
+        our_outage {
+            en: "An outage on our side has kept us from sending events.",
+            es: "Una interrupción de nuestro servicio nos ha impedido enviar eventos.",
+        }
+        after_our_outage {
+            en: "Your server needs no change. We send the waiting events in order as soon as we can.",
+            es: "No tienes que cambiar nada en tu servidor. Enviaremos en orden los eventos en espera lo antes posible.",
+        }
+        starting {
+            en: "The webhook was just enabled. We send slowly at first, to protect your server, and speed up \
+                 automatically.",
+            es: "El webhook se acaba de habilitar. Al principio enviamos despacio para proteger tu servidor y después \
+                 aceleramos automáticamente.",
+        }
+        /// Follows the advice on the repair.
+        test_and_enable {
+            en: "When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive \
+                 in order.",
+            es: "Cuando tu servidor esté listo, abre el webhook, selecciona Probar y después Habilitar. Los eventos en \
+                 espera llegarán en orden.",
+        }
+        until_enabled {
+            en: "The webhook gets no events until you enable it.",
+            es: "El webhook no recibirá eventos hasta que lo habilites.",
         }
         enable_if_unintended {
             en: "If this was intended, nothing. Otherwise, enable the webhook: the waiting events then arrive in \
@@ -215,19 +237,18 @@ texts! {
             es: "Si fue intencional, nada. Si no, habilita el webhook y llegarán en orden los eventos en espera.",
         }
         with_dropped {
-            en: "When you enable it, you can also get the dropped events.",
-            es: "Al habilitarlo también puedes recuperar los eventos descartados.",
+            en: "You can include the dropped events.",
+            es: "Puedes incluir los eventos descartados.",
         }
         or_skip {
             en: "If your server can never accept the first event, skip that event before you enable the webhook.",
             es: "Si tu servidor nunca va a aceptar el primer evento, omítelo antes de habilitar el webhook.",
         }
-        /// In place of `then_enable`, if the webhook is enabled automatically.
+        /// In place of `until_enabled`, if the webhook is enabled automatically.
         retried_at {
-            en: "We try the webhook again automatically, next on {retried_at}, and enable it when it works. You can \
-                 enable it sooner yourself. The waiting events then arrive in order.",
+            en: "We try the webhook again automatically, next on {retried_at}, and enable it when it works.",
             es: "Probaremos el webhook de nuevo automáticamente, la próxima vez el {retried_at}, y lo habilitaremos \
-                 cuando funcione. También puedes habilitarlo antes. Entonces llegarán en orden los eventos en espera.",
+                 cuando funcione.",
         }
         resend_dropped {
             en: "Resend the dropped events that you need before they expire.",
@@ -242,7 +263,7 @@ texts! {
         enabled_again { en: "It has been enabled again since.", es: "Ya se volvió a habilitar." }
         disabled_again { en: "It has been disabled again since.", es: "Después se volvió a deshabilitar." }
         nothing_to_do { en: "You don't need to do anything.", es: "No tienes que hacer nada." }
-        enable_button { en: "Enable the webhook", es: "Habilitar el webhook" }
+        enable_button { en: "Test and enable the webhook", es: "Probar y habilitar el webhook" }
         dropped_button { en: "See the dropped events", es: "Ver los eventos descartados" }
         open_button { en: "Open the webhook", es: "Abrir el webhook" }
         /// Where the platform has its webhooks.

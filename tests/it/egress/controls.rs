@@ -15,7 +15,8 @@ use super::server_fixture::{NameServer, Proxy, ProxyState};
 use super::{STRICT, first_failure, postponed, publish};
 use crate::damage::console_page;
 use crate::rig::ca::Ca;
-use crate::rig::receiver::Receiver;
+use crate::rig::receiver::{Receiver, Response};
+use crate::rig::until;
 use crate::service::{Endpoint, Service, TIMEOUT};
 
 async fn until_disabled(service: &Service, endpoint: &Endpoint) {
@@ -244,4 +245,35 @@ async fn a_resolver_that_refuses_unknown_types_is_no_outage_until_it_refuses_wha
     customers.until_told(&service).await;
     has_upstream.store(true, Ordering::SeqCst);
     customers.assert_delivered(&service, 3).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_warning_of_a_half_full_backlog_names_our_outage_during_it_and_afterwards() {
+    let service = Service::start(&[("RECADERO_BACKLOG_MAX_EVENTS", "10")]).await;
+    let mut customers = Customers::by_address(&service, 1).await;
+    // The second chat refuses the notice, which is therefore written again after the outage.
+    let prompt = Receiver::ok().await;
+    let late = Receiver::start(|_| Response::status(503)).await;
+    for (channel, chat) in [("slack", &prompt), ("teams", &late)] {
+        service.call("PUT", &format!("/v1/workspaces/w6/notices/{channel}"), json!({"url": chat.url()})).await;
+    }
+    customers.warm_up(&service).await;
+    customers.receivers.iter_mut().for_each(Receiver::stop);
+    customers.publish(&service, 1..2).await;
+    customers.until_told(&service).await;
+    customers.publish(&service, 2..7).await;
+    let during = prompt.wait_for(1, TIMEOUT).await.remove(0);
+
+    late.wait_for(4, TIMEOUT).await;
+    for receiver in &mut customers.receivers {
+        receiver.restart().await;
+    }
+    customers.assert_delivered(&service, 7).await;
+    until("the outage ends", TIMEOUT, async || service.process.log().contains("egress outage ended")).await;
+    let refused = late.requests().len();
+    let afterwards = late.wait_for(refused + 1, TIMEOUT).await.remove(refused);
+    for text in [during.text(), afterwards.text()] {
+        assert!(text.contains("An outage on our side") && !text.contains("faster"), "{text}");
+    }
 }

@@ -7,15 +7,11 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::millis;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::records::Endpoint;
 
 use crate::Service;
-
-/// An attempt is overdue this long after it could have begun.
-const OVERDUE_AFTER_MS: u64 = 2_000;
 
 /// The shortest time between two questions to the store.
 const ASK_INTERVAL_MS: u64 = 1_000;
@@ -38,7 +34,7 @@ impl Service {
     pub(crate) async fn check_egress(&self, endpoints: &[Endpoint]) {
         let EgressOutage { next_question_ms, shown_until_ms } = &self.egress_outage;
         let at_ms = millis(self.clock.monotonic());
-        if at_ms < next_question_ms.load(Ordering::Relaxed) || !endpoints.iter().any(|it| is_overdue(it, self.now_ms()))
+        if at_ms < next_question_ms.load(Ordering::Relaxed) || !endpoints.iter().any(|it| it.is_overdue(self.now_ms()))
         {
             return;
         }
@@ -51,17 +47,6 @@ impl Service {
     /// Whether an outage on the platform's side delays an endpoint that was just read.
     pub fn is_postponed(&self, endpoint: &Endpoint) -> bool {
         let is_outage = millis(self.clock.monotonic()) < self.egress_outage.shown_until_ms.load(Ordering::Relaxed);
-        is_outage && is_overdue(endpoint, self.now_ms())
+        is_outage && endpoint.is_overdue(self.now_ms())
     }
-}
-
-fn is_overdue(endpoint: &Endpoint, now_ms: u64) -> bool {
-    let (EndpointStatus::Enabled, Some(oldest_ms)) = (endpoint.status(), endpoint.oldest_ms) else { return false };
-    let mut due_ms = oldest_ms;
-    if let Some(last) = &endpoint.last_attempt {
-        let paced_ms = last.at_ms + endpoint.health.pace.interval_us / 1_000;
-        // The next attempt of a slow receiver takes about as long as the last one.
-        due_ms = due_ms.max(last.next_attempt_ms.unwrap_or(paced_ms)) + last.row.duration_ms;
-    }
-    now_ms > due_ms + OVERDUE_AFTER_MS && !endpoint.is_in_pause(now_ms)
 }

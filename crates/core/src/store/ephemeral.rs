@@ -50,6 +50,13 @@ impl EphemeralKey {
         Self::of(&["egress outage"])
     }
 
+    /// The key that has a text if [`Self::egress_outage`] had one in the minute of this time. An outage often delays the
+    /// notices about it until it is over.
+    #[doc(hidden)]
+    pub fn egress_outage_at(unix_ms: u64) -> Self {
+        Self::of(&["egress outage", &(unix_ms / 60_000).to_string()])
+    }
+
     /// The key, as 64 hexadecimal digits.
     pub fn as_str(&self) -> &str {
         &self.0

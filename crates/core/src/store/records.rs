@@ -295,7 +295,23 @@ impl DroppedSummary {
     }
 }
 
+/// An attempt is overdue this long after it could have begun.
+const OVERDUE_AFTER_MS: u64 = 2_000;
+
 impl Endpoint {
+    /// Whether its next attempt should have begun. An egress outage concerns such endpoints.
+    #[doc(hidden)]
+    pub fn is_overdue(&self, now_ms: u64) -> bool {
+        let (EndpointStatus::Enabled, Some(oldest_ms)) = (self.status(), self.oldest_ms) else { return false };
+        let mut due_ms = oldest_ms;
+        if let Some(last) = &self.last_attempt {
+            let paced_ms = last.at_ms + self.health.pace.interval_us / 1_000;
+            // The next attempt of a slow receiver takes about as long as the last one.
+            due_ms = due_ms.max(last.next_attempt_ms.unwrap_or(paced_ms)) + last.row.duration_ms;
+        }
+        now_ms > due_ms + OVERDUE_AFTER_MS && !self.is_in_pause(now_ms)
+    }
+
     /// Whether it is enabled, and makes no attempts because its receiver has asked for a pause.
     pub fn is_in_pause(&self, now_ms: u64) -> bool {
         self.disabled.is_none() && self.health.probe.is_some_and(|probe| probe.not_before_ms > now_ms)

@@ -25,6 +25,9 @@ const REVIEW_PAUSE: Duration = Duration::from_secs(2);
 /// How long the store keeps what a deliverer has said. It outlasts a pause and the controls.
 const ANNOUNCED_FOR: Duration = Duration::from_secs(10);
 
+/// How long the store remembers the minutes of an outage. A notice is retried for as long.
+const REMEMBERED_FOR: Duration = Duration::from_secs(24 * 60 * 60);
+
 /// The shortest time between two lines of the log about the same outage.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -138,6 +141,8 @@ async fn announce(context: &WorkerContext, own_key: &EphemeralKey, mut majority:
     members.stand_aside(false, store).await;
     if !context.postponed.is_empty() {
         store.put(&EphemeralKey::egress_outage(), "yes", ANNOUNCED_FOR).await?;
+        let this_minute = EphemeralKey::egress_outage_at(context.components.clock.unix_ms());
+        store.put_if_absent(&this_minute, "yes", REMEMBERED_FOR).await?;
     }
     Ok(Some(if is_known { majority } else { 0 }))
 }

@@ -3,19 +3,21 @@
 //! - The sentences are in [`Mail`], and the two layouts in `templates/mail`.
 //! - This module chooses the sentences and prepares the values. Each is one line of limited length without control
 //!   characters. The HTML template escapes them.
-//! - Secrets and headers of an endpoint, and the query of its URL, never reach a template. A link grants no access.
+//! - Secrets and headers of an endpoint, and the path and query of its URL, never reach a template. A link grants no
+//!   access.
 
 use askama::Template;
 use recadero_core::failures::FailureCause;
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_texts::Explanation;
 use recadero_texts::{Locale, Mail, Occasion, Texts, fill, short_duration};
 use url::Url;
 
 use super::facts::{Facts, Lost};
+use super::masking::{mask_response, mask_urls, masked_url};
 
 /// The maximum length of a response excerpt, in characters and in lines.
 const EXCERPT_CHARS_MAX: usize = 300;
@@ -88,7 +90,7 @@ struct View {
     name: String,
     title: &'static str,
     opening: Vec<String>,
-    /// The URL without its query, or a note that the endpoint has been deleted.
+    /// The masked URL, or a note that the endpoint has been deleted.
     url: String,
     description: String,
     /// The waiting and the dropped events.
@@ -143,7 +145,8 @@ impl View {
             occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
         let last = facts.last.as_ref();
         let explanation = last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, policy));
-        let advice = endpoint.map(|endpoint| advice(texts, occasion, endpoint, explanation.as_ref(), lost).join(" "));
+        let advice =
+            endpoint.map(|endpoint| advice(texts, occasion, facts, endpoint, explanation.as_ref(), lost).join(" "));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
         let (below, button) = match (asks_to_enable, is_about_drops) {
             (true, _) => ("", texts.enable_button),
@@ -166,8 +169,8 @@ impl View {
             name: endpoint.map_or_else(|| notice.endpoint.to_string(), name),
             title: (texts.title)(occasion),
             opening: opening(texts, occasion, facts, policy).into_iter().map(fill).collect(),
-            url: endpoint.map_or_else(|| format!("{} ({})", notice.endpoint, texts.deleted), url_without_query),
-            description: endpoint.map(|endpoint| short(&endpoint.config.description)).unwrap_or_default(),
+            url: endpoint.map_or_else(|| format!("{} ({})", notice.endpoint, texts.deleted), url),
+            description: endpoint.map(description).unwrap_or_default(),
             figures: endpoint.map_or_else(Vec::new, |endpoint| {
                 let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, texts.waiting_note)];
                 // This warning looks ahead. Drops and losses have their own.
@@ -176,7 +179,8 @@ impl View {
                 }
                 // Lost events were dropped too, so a zero beside them would be false.
                 if endpoint.dropped.events > 0 || lost.events == 0 {
-                    figures.push(figure(texts.dropped, endpoint.dropped.events, texts.dropped_note));
+                    let note = if is_disabled { texts.dropped_kept_note } else { texts.dropped_note };
+                    figures.push(figure(texts.dropped, endpoint.dropped.events, note));
                 }
                 if lost.events > 0 {
                     let (label, note) =
@@ -200,7 +204,7 @@ impl View {
             signature_link: page.filter(|_| is_refused).map(|page| format!("{page}/signatures")),
             causes: facts.causes.iter().map(|(it, count)| Counted { count: *count, what: cause(*it) }).collect(),
             last: last.and_then(|last| {
-                let (label, excerpt) = (fill(texts.last_failure), excerpt(last.row.response()));
+                let (label, excerpt) = (fill(texts.last_failure), excerpt(last, endpoint));
                 FailureCause::of(last).map(|it| Last { label, cause: cause(it), excerpt })
             }),
             others: facts.others.iter().map(|(other, count)| Counted { count: *count, what: name(other) }).collect(),
@@ -242,7 +246,7 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
 fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> Vec<&'static str> {
     let is_shared = policy.quota.scope == QuotaScope::Workspace;
     let has_certificate = facts.endpoint.as_ref().is_some_and(|endpoint| endpoint.config.client_certificate.is_some());
-    match occasion {
+    let mut paragraphs = match occasion {
         Occasion::Quota if is_shared => vec![texts.shared_quota],
         Occasion::QuotaWarning if facts.quota_used.is_some() => vec![texts.shared_quota_warning, texts.most_failures],
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
@@ -251,13 +255,18 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
             vec![(texts.opening)(occasion), (texts.after_deletion)(facts.archived_for(policy).is_some())]
         }
         _ => vec![(texts.opening)(occasion)],
+    };
+    if facts.is_our_outage {
+        paragraphs.push(texts.our_outage);
     }
+    paragraphs
 }
 
 /// The sentences that say what to do, for the state that the endpoint is in when the e-mail is written.
 fn advice<'a>(
     texts: &Mail,
     occasion: Occasion,
+    facts: &Facts,
     endpoint: &Endpoint,
     explanation: Option<&'a Explanation>,
     lost: Lost,
@@ -267,30 +276,44 @@ fn advice<'a>(
     let repair = Some(action.unwrap_or(texts.answer_in_time));
     let resend = has_dropped.then_some(texts.resend_dropped);
     let has_lost = lost.events > 0 && occasion != Occasion::Filling || occasion == Occasion::Evicted;
-    let way_back = has_lost.then_some(if lost.is_archived { texts.send_lost_again } else { texts.fetch_gone });
+    let way_back = has_lost.then_some(if lost.is_archived { texts.resend_lost } else { texts.fetch_gone });
     let caveat = (has_lost && lost.is_archive_incomplete).then_some(texts.history_incomplete);
     let rest = if has_dropped || has_lost { resend } else { Some(texts.nothing_to_do) };
     let with_dropped = has_dropped.then_some(texts.with_dropped);
-    let then_enable = Some(if endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.then_enable });
+    let steps = Some(texts.test_and_enable);
+    let meanwhile = Some(if endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.until_enabled });
     let sentences = match occasion {
         Occasion::Certificate => vec![Some(texts.replace_certificate)],
         Occasion::Recovered if is_disabled => vec![Some(texts.disabled_again)],
         Occasion::Recovered => vec![rest],
+        Occasion::QuotaWarning if is_disabled => vec![repair, steps, with_dropped],
         Occasion::QuotaWarning => vec![repair, resend],
-        Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, then_enable, with_dropped],
+        Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, steps, with_dropped, meanwhile],
         Occasion::Dropping | Occasion::Expiring if action.is_some() => vec![action, resend],
         Occasion::Dropping | Occasion::Expiring => vec![rest],
+        Occasion::Behind | Occasion::Filling | Occasion::Evicted if is_disabled => vec![action, steps, meanwhile],
         Occasion::Behind | Occasion::Filling | Occasion::Evicted => {
-            let remedy = if is_disabled { then_enable } else { action.is_none().then_some(texts.catch_up) };
-            vec![action, remedy]
+            vec![action.or(Some(how_to_catch_up(texts, facts, endpoint)))]
         }
         _ if !is_disabled => vec![Some(texts.enabled_again), rest],
         Occasion::Manual => vec![Some(texts.enable_if_unintended), with_dropped],
         Occasion::Quota | Occasion::Exhausted | Occasion::Gone => {
-            vec![repair, then_enable, with_dropped, (occasion == Occasion::Exhausted).then_some(texts.or_skip)]
+            vec![repair, steps, with_dropped, meanwhile, (occasion == Occasion::Exhausted).then_some(texts.or_skip)]
         }
     };
     sentences.into_iter().flatten().chain(way_back).chain(caveat).collect()
+}
+
+/// The advice for a working endpoint with a large backlog. Its owner cannot help if the delay is ours.
+fn how_to_catch_up(texts: &Mail, facts: &Facts, endpoint: &Endpoint) -> &'static str {
+    let request_ms = endpoint.last_attempt.as_ref().map_or(0, |last| last.row.duration_ms);
+    if facts.is_our_outage {
+        texts.after_our_outage
+    } else if endpoint.health.pace.start.is_some_and(|start| start.holds_back(endpoint.config.lanes, request_ms)) {
+        texts.starting
+    } else {
+        texts.catch_up
+    }
 }
 
 fn short(text: &str) -> String {
@@ -305,19 +328,23 @@ fn workspace_name(notice: &Notice, facts: &Facts) -> String {
 /// The endpoint's description, which tells endpoints of one host apart. Without one, its host.
 fn name(endpoint: &Endpoint) -> String {
     let host = || Url::parse(&endpoint.config.url).ok()?.host_str().map(short);
-    let description = Some(short(&endpoint.config.description)).filter(|description| !description.is_empty());
+    let description = Some(description(endpoint)).filter(|description| !description.is_empty());
     description.or_else(host).unwrap_or_else(|| endpoint.id.to_string())
 }
 
-/// The query may contain a token of the receiver, and e-mails are often forwarded.
-fn url_without_query(endpoint: &Endpoint) -> String {
-    let Ok(mut url) = Url::parse(&endpoint.config.url) else { return endpoint.id.to_string() };
-    url.set_query(None);
-    short(url.as_str())
+fn description(endpoint: &Endpoint) -> String {
+    short(&mask_urls(&endpoint.config.description))
 }
 
-/// The first lines of a response that are not empty.
-fn excerpt(response: &str) -> Vec<String> {
+fn url(endpoint: &Endpoint) -> String {
+    Url::parse(&endpoint.config.url).map_or_else(|_| endpoint.id.to_string(), |url| short(&masked_url(&url)))
+}
+
+/// The first lines of a response that are not empty. There are none if the URL that it could repeat is not known.
+fn excerpt(attempt: &Attempt, endpoint: Option<&Endpoint>) -> Vec<String> {
+    let url = endpoint.and_then(|endpoint| endpoint.config.url_in(attempt.row.config_version));
+    let Some(Ok(url)) = url.map(Url::parse) else { return Vec::new() };
+    let response = mask_response(attempt.row.response(), &url);
     let mut chars_left = EXCERPT_CHARS_MAX;
     let shorten = |line| {
         let line = (chars_left > 0).then(|| one_line(line, chars_left))?;

@@ -12,6 +12,7 @@ use recadero_core::failures::{FailureCause, count_causes, recent_failures};
 use recadero_core::ids::EndpointId;
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
+use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::journal::archive_may_lack;
 use recadero_core::store::records::{Attempt, Endpoint, QuotaUse, Workspace};
 use recadero_core::store::{Result, Store};
@@ -19,6 +20,12 @@ use recadero_texts::Occasion;
 
 /// The maximum number of other endpoints that an e-mail lists.
 const OTHERS_MAX: usize = 5;
+
+/// A notice is usually sent within this time.
+const LATE_AFTER_MS: u64 = 3_000;
+
+/// How long a notice waits to learn about an egress outage.
+const ASK_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// The current details of a notice's endpoint and workspace.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -38,6 +45,8 @@ pub struct Facts {
     pub last: Option<Attempt>,
     /// For a notice about the error quota: other endpoints with failed attempts in the window, most failures first.
     pub others: Vec<(Endpoint, u32)>,
+    /// For a notice about a large backlog: whether an outage on the platform's side has kept the events waiting.
+    pub is_our_outage: bool,
 }
 
 impl Facts {
@@ -121,7 +130,12 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
     failures.truncate(usize::try_from(counted).unwrap_or(usize::MAX));
     quota.by_endpoint.retain(|(other, _)| other != id && (worst.is_some() || !is_warning));
     quota.by_endpoint.truncate(OTHERS_MAX);
+    let is_our_outage = match (&endpoint, occasion) {
+        (Some(endpoint), Occasion::Filling | Occasion::Evicted) => is_our_outage(store, notice, endpoint).await,
+        _ => false,
+    };
     Ok(Facts {
+        is_our_outage,
         platform: platform.to_owned(),
         workspace: store.workspace(workspace).await?,
         quota_used: worst.is_some().then_some(quota.used),
@@ -130,6 +144,18 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
         others: others(store, notice, &quota.by_endpoint).await?,
         endpoint,
     })
+}
+
+/// Whether an egress outage delayed the endpoint at the time of the notice.
+async fn is_our_outage(store: &dyn Store, notice: &Notice, endpoint: &Endpoint) -> bool {
+    // An outage can spare an endpoint. If the notice is sent late, the last attempt cannot show that.
+    let is_late = endpoint.last_attempt.as_ref().is_some_and(|last| last.at_ms > notice.at_ms + LATE_AFTER_MS);
+    if !is_late && !endpoint.is_overdue(notice.at_ms) {
+        return false;
+    }
+    // These keys may be on another node than the workspace, and the notice is sent without them if that is unavailable.
+    let exists = async |key| matches!(tokio::time::timeout(ASK_TIME_MAX, store.get(&key)).await, Ok(Ok(Some(_))));
+    exists(EphemeralKey::egress_outage()).await || exists(EphemeralKey::egress_outage_at(notice.at_ms)).await
 }
 
 async fn others(store: &dyn Store, notice: &Notice, counts: &[(EndpointId, u32)]) -> Result<Vec<(Endpoint, u32)>> {

@@ -62,6 +62,7 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
     Facts {
         platform: "Chatly".to_owned(),
         quota_used: None,
+        is_our_outage: false,
         workspace: Some(Workspace {
             plan: "advanced".to_owned(),
             name: name.to_owned(),
@@ -101,15 +102,15 @@ fn a_webhook_disabled_by_the_quota_in_english() {
     insta::assert_snapshot!(email.text, @r#"
     We disabled this webhook in Acme on 2027-01-15 at 08:00 UTC, because more than 30 delivery attempts in the workspace failed within 30 minutes.
 
-      https://hooks.example.com/in
+      https://hooks.example.com/…
       to the CRM
 
     Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
-    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
+    Dropped: 7 events. All are kept until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     What happened: Your server answered 503: the application is not available.
     Likely cause: It is probably stopped, restarting or overloaded, and a proxy answers in its place.
-    What to do: Check that the application runs, and that the proxy reaches it. Nothing is sent to the webhook until you enable it. The waiting events then arrive in order. When you enable it, you can also get the dropped events.
+    What to do: Check that the application runs, and that the proxy reaches it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include the dropped events. The webhook gets no events until you enable it.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
@@ -136,15 +137,15 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
     insta::assert_snapshot!(email.text, @r#"
     Deshabilitamos este webhook de Acme el 2027-01-15 a las 08:00 UTC, porque en 30 minutos fallaron más de 30 intentos de entrega del espacio de trabajo.
 
-      https://hooks.example.com/in
+      https://hooks.example.com/…
       to the CRM
 
     En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas, mientras haya espacio.
-    Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
+    Descartados: 7 eventos. Se conservan todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
 
     Qué pasó: Tu servidor respondió 503: la aplicación no está disponible.
     Causa probable: Es probable que esté detenida, reiniciándose o sobrecargada, y que un proxy responda en su lugar.
-    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy llegue a ella. No enviaremos nada al webhook hasta que lo habilites. Entonces llegarán en orden los eventos en espera. Al habilitarlo también puedes recuperar los eventos descartados.
+    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy llegue a ella. Cuando tu servidor esté listo, abre el webhook, selecciona Probar y después Habilitar. Los eventos en espera llegarán en orden. Puedes incluir los eventos descartados. El webhook no recibirá eventos hasta que lo habilites.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
@@ -176,7 +177,7 @@ fn a_warning_lists_other_failing_webhooks() {
 
     This webhook failed most often:
 
-      https://hooks.example.com/in
+      https://hooks.example.com/…
       to the CRM
 
     Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
@@ -264,15 +265,15 @@ fn a_webhook_that_the_receiver_calls_gone() {
     insta::assert_snapshot!(email.text, @r#"
     We disabled this webhook in Acme on 2027-01-15 at 08:00 UTC, because your server answered with status 410 (Gone).
 
-      https://hooks.example.com/in
+      https://hooks.example.com/…
       to the CRM
 
     Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
-    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
+    Dropped: 7 events. All are kept until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     What happened: Your server answered 410: this URL is gone for good.
     Likely cause: The automation behind it was probably deleted or turned off.
-    What to do: Give the webhook a new URL, or delete it if you do not need it. Nothing is sent to the webhook until you enable it. The waiting events then arrive in order. When you enable it, you can also get the dropped events.
+    What to do: Give the webhook a new URL, or delete it if you do not need it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include the dropped events. The webhook gets no events until you enable it.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
@@ -301,7 +302,7 @@ fn a_webhook_that_has_recovered() {
     insta::assert_snapshot!(email.text, @r#"
     Este webhook de Acme vuelve a funcionar. Estaba deshabilitado por fallos de entrega. Lo probamos de nuevo, aceptó un evento el 2027-01-15 a las 08:00 UTC y lo hemos habilitado.
 
-      https://hooks.example.com/in
+      https://hooks.example.com/…
       to the CRM
 
     En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas, mientras haya espacio.
@@ -370,7 +371,7 @@ fn foreign_text_cannot_add_markup_or_lines() {
 fn an_e_mail_contains_no_secret() {
     let email = format!("{:?}", email(&notice(NoticeKind::Disabled, "quota"), &facts("en", "Acme", "")));
     assert!(!email.contains("sw0rdfish") && !email.contains("whsec_"), "{email}");
-    assert!(email.contains("https://hooks.example.com/in"), "{email}");
+    assert!(email.contains("https://hooks.example.com/…"), "{email}");
 }
 
 #[test]
@@ -425,7 +426,11 @@ fn a_response_keeps_its_first_lines_and_braces_stay_text() {
 #[test]
 fn the_owner_of_a_disabled_webhook_is_asked_to_enable_it_and_not_to_resend() {
     let email = email(&notice(NoticeKind::Warning, "expiring"), &facts("en", "Acme", ""));
-    assert!(email.html.contains("Enable the webhook") && email.text.contains("select Enable"), "{}", email.html);
+    assert!(
+        email.html.contains("Test and enable the webhook") && email.text.contains("select Enable"),
+        "{}",
+        email.html
+    );
     assert!(!email.html.contains("/dropped") && !email.text.contains("/dropped"), "{}", email.text);
 }
 
@@ -473,4 +478,56 @@ fn an_endpoint_that_recovers_automatically_is_not_said_to_wait_for_its_owner() {
         let text = EmailBody::of(&notice(kind, reason), &facts, &policy, None).text;
         assert!(text.contains(expected) && !text.contains("until you enable it"), "{text}");
     }
+}
+
+#[test]
+fn no_notice_shows_the_path_of_the_url() {
+    const URL: &str = "https://hooks.example.com/hooks/T0KEN/s3cr3t-a%C3%B1o?key=sw0rdfish";
+    for (response, shown) in [
+        ("Cannot POST /hooks/T0KEN/s3cr3t-a%C3%B1o", "Cannot POST /…\n"),
+        ("The webhook \"s3cr3t-año\" is not registered", "The webhook \"…\" is not registered"),
+        (r#"{"path":"\/hooks\/T0KEN\/s3cr3t-a\u00f1o"}"#, r#"{"path":"\/hooks\/…\/…"#),
+        ("See /login?next=%2Fhooks%2FT0KEN%2Fs3cr3t%3Fkey%3Dsw0rdfish", "See /login"),
+        ("Moved to https://new.example/0ther for good", "Moved to https://new.example/… for good"),
+        ("hooks.example.com has no address", "hooks.example.com has no address"),
+    ] {
+        let mut facts = facts("en", "Acme", response);
+        let config = &mut facts.endpoint.as_mut().expect("an endpoint").config;
+        config.url = URL.to_owned();
+        config.description = format!("Copy of {URL}");
+        let email = email(&notice(NoticeKind::Disabled, "quota"), &facts);
+        assert!(email.text.contains(shown), "{}", email.text);
+        let all = format!("{email:?}");
+        assert!(!["T0KEN", "s3cr3t", "sw0rdfish", "0ther"].iter().any(|secret| all.contains(secret)), "{all}");
+    }
+}
+
+#[test]
+fn the_response_of_a_deleted_webhook_is_left_out() {
+    let mut facts = facts("en", "Acme", "Cannot POST /s3cr3t");
+    facts.endpoint = None;
+    let text = email(&notice(NoticeKind::Disabled, "quota"), &facts).text;
+    assert!(text.contains("UTC: HTTP 503") && !text.contains("s3cr3t"), "{text}");
+}
+
+#[test]
+fn a_warning_about_a_disabled_webhook_tells_the_steps_and_recommends_no_resend() {
+    for reason in ["quota", "dropped", "expiring", "behind"] {
+        let email = email(&notice(NoticeKind::Warning, reason), &facts("en", "Acme", ""));
+        assert!(email.link.expect("a link").ends_with("/ep_a"));
+        assert!(email.text.contains("select Test, and then Enable"), "{}", email.text);
+        assert!(!email.text.contains("Resend") && !email.text.contains("can resend"), "{}", email.text);
+    }
+}
+
+#[test]
+fn the_owner_is_not_asked_for_a_faster_server_while_we_send_slowly() {
+    let filling = Notice { id: "filling-ep_a-1".to_owned(), ..notice(NoticeKind::Warning, "behind") };
+    let mut facts = facts("en", "Acme", "");
+    facts.last = None;
+    let endpoint = facts.endpoint.as_mut().expect("an endpoint");
+    endpoint.disabled = None;
+    endpoint.health.pace.start_gently();
+    let text = email(&filling, &facts).text;
+    assert!(text.contains("We send slowly at first") && !text.contains("faster"), "{text}");
 }
