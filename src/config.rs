@@ -1,4 +1,4 @@
-//! The configuration of the service (contract, section 1). [`ServeOptions`] holds the raw options, and
+//! The configuration of the service. [`ServeOptions`] holds the raw options, and
 //! [`ServeOptions::check`] turns them into [`Settings`].
 //!
 //! All options are validated before anything starts, first each value and then their combination. An invalid option is

@@ -240,7 +240,7 @@ fn details(created: &Value) -> String {
     format!(" id {}{secret}{unverified}", text("id"))
 }
 
-/// A step for programs (contract, section 7).
+/// A step for programs.
 fn json_line(step: &PlannedStep, created: Option<&Value>, dry_run: bool) -> Value {
     let of_new = |name: &str| created.map(|created| created[name].clone());
     let mut line = match step {

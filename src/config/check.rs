@@ -17,7 +17,7 @@ use url::Url;
 use super::parse::invalid;
 use crate::input;
 
-/// The minimum length of an admin token or token key (contract, section 1).
+/// The minimum length of an admin token or token key.
 pub const SECRET_CHARS_MIN: usize = 32;
 
 /// The maximum length of the way through the menus of a platform.

@@ -1,4 +1,4 @@
-//! OpenTelemetry's own environment variables (contract, section 1).
+//! OpenTelemetry's own environment variables.
 //!
 //! They are often set for a whole cluster, for programs that support other values. So a value that is invalid here is ignored
 //! with a warning, as the specification requires. The SDK reads most of them itself, and would ignore it in silence.

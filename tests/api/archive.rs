@@ -1,4 +1,4 @@
-//! The routes and pages with an archive (contract, section 5, *Archive*). The store keeps next to no history here.
+//! The routes and pages with an archive. The store keeps next to no history here.
 
 mod completeness;
 mod contains;

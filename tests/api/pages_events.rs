@@ -1,4 +1,4 @@
-//! The events of a workspace in the console, without an archive (contract, section 5, *Events in the console*).
+//! The events of a workspace in the console, without an archive.
 
 use std::time::Duration;
 

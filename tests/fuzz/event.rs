@@ -1,4 +1,4 @@
-//! Target `event`: messages from RabbitMQ, against a second implementation of section 2 of the contract.
+//! Target `event`: messages from RabbitMQ, against a second implementation of the rules for publishing.
 //!
 //! An input has five lines (routing key, `message_id`, `workspace_id`, `contact_id`, `traceparent`) and then the body.
 //! An empty line is an absent property or header, `#7` is an integer, and `?` is a value of another type.

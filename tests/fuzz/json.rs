@@ -8,7 +8,7 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-/// The maximum depth of objects and arrays (contract, section 2).
+/// The maximum depth of objects and arrays.
 const NESTING_MAX: usize = 128;
 
 #[derive(Clone, PartialEq, Debug)]

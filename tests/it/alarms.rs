@@ -1,5 +1,4 @@
-//! Events are delivered while RabbitMQ accepts no rejected messages, and no rejected message is lost (contract, section
-//! 2).
+//! Events are delivered while RabbitMQ accepts no rejected messages, and no rejected message is lost.
 
 use std::time::Duration;
 

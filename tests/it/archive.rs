@@ -1,4 +1,4 @@
-//! The archive with real processes (contract, section 5, *Archive*). `tests/api/archive.rs` has its routes and pages.
+//! The archive with real processes. `tests/api/archive.rs` has its routes and pages.
 
 mod commands;
 mod costs;

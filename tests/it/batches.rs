@@ -1,4 +1,4 @@
-//! Batches (contract, section 3), on real servers.
+//! Batches, on real servers.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! `recadero bench` (contract, section 7): no event is lost or out of order under maximum load. The measured values are
+//! `recadero bench`: no event is lost or out of order under maximum load. The measured values are
 //! printed, but not checked.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The commands of the binary (contract, section 7).
+//! The commands of the binary.
 
 use std::fs;
 use std::process::{Command, Stdio};

@@ -1,4 +1,4 @@
-//! Conditions (contract, section 3): an endpoint gets only the events that fulfil its condition for their type.
+//! Conditions: an endpoint gets only the events that fulfil its condition for their type.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! The path of events from RabbitMQ into lanes (contract, section 2). RabbitMQ is real.
+//! The path of events from RabbitMQ into lanes. RabbitMQ is real.
 
 mod any_properties;
 mod large_messages;

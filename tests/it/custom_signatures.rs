@@ -1,4 +1,4 @@
-//! `RECADERO_SIGNATURE` (contract, section 3, *Custom signature*), verified with the vendors' own libraries.
+//! `RECADERO_SIGNATURE`, verified with the vendors' own libraries.
 
 use std::io::Write as _;
 use std::process::{Command, Stdio};

@@ -1,4 +1,4 @@
-//! The commands for the daily work on endpoints and events (contract, section 7).
+//! The commands for the daily work on endpoints and events.
 
 use serde_json::{Value, json};
 

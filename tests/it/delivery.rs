@@ -1,4 +1,4 @@
-//! What an endpoint receives (contract, section 3): bodies, headers, signatures and order.
+//! What an endpoint receives: bodies, headers, signatures and order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,4 +1,4 @@
-//! `recadero dev --empty`: the service without servers (contract, section 7).
+//! `recadero dev --empty`: the service without servers.
 
 use std::fs;
 

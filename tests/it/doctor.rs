@@ -1,4 +1,4 @@
-//! `recadero doctor` names what is wrong, and what to do about it (contract, section 7).
+//! `recadero doctor` names what is wrong, and what to do about it.
 
 use std::net::UdpSocket;
 

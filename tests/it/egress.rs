@@ -1,4 +1,4 @@
-//! Egress outages (contract, section 3): they are never a customer's failure, and a
+//! Egress outages: they are never a customer's failure, and a
 //! customer's failure is never taken for one.
 
 mod controls;

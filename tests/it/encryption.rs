@@ -1,4 +1,4 @@
-//! Encryption at rest (contract, section 1), with traffic.
+//! Encryption at rest, with traffic.
 
 use std::cell::Cell;
 use std::time::Duration;

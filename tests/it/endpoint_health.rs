@@ -1,4 +1,4 @@
-//! Outages and the pace of endpoints with many lanes (contract, sections 3 and 4), on real servers.
+//! Outages and the pace of endpoints with many lanes, on real servers.
 //!
 //! `RECADERO_FAULTS=full tests/run endpoint_health` runs the long forms of these tests.
 

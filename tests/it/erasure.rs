@@ -1,4 +1,4 @@
-//! Erasing the data of a contact (contract, section 5): nothing of it is left, and the lanes keep their order.
+//! Erasing the data of a contact: nothing of it is left, and the lanes keep their order.
 
 use std::collections::BTreeSet;
 

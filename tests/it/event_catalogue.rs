@@ -1,4 +1,4 @@
-//! The event catalogue (contract, section 2, *Event types*) in a running service. `tests/api/event_types.rs` has what the
+//! The event catalogue in a running service. `tests/api/event_types.rs` has what the
 //! API and the console show of it.
 
 use std::fs;

@@ -1,4 +1,4 @@
-//! Which responses count as delivered, the reasons of failed attempts, and retries (contract, section 3).
+//! Which responses count as delivered, the reasons of failed attempts, and retries.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Fairness between workspaces (contract, sections 2 and 5): a workspace whose events go to hundreds of endpoints
+//! Fairness between workspaces: a workspace whose events go to hundreds of endpoints
 //! delays its own events, but not those of other workspaces.
 
 use futures_util::{StreamExt, stream};

@@ -1,4 +1,4 @@
-//! Other people's messages and settings keep their meaning: ids, bodies and types (contract, section 2).
+//! Other people's messages and settings keep their meaning: ids, bodies and types.
 
 mod libraries;
 mod settings;

@@ -1,4 +1,4 @@
-//! The event types, plans and ids of a platform that moves to Recadero (contract, section 2).
+//! The event types, plans and ids of a platform that moves to Recadero.
 
 use std::fs;
 

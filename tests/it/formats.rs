@@ -1,4 +1,4 @@
-//! Processes and the format of their store (contract, section 1). `tests/ops/test_migrate.py` migrates data of the
+//! Processes and the format of their store. `tests/ops/test_migrate.py` migrates data of the
 //! releases.
 
 use std::collections::BTreeMap;

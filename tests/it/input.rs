@@ -1,4 +1,4 @@
-//! What people type and save (contract, section 1, *Text*): a variant gives the result of the clean input.
+//! What people type and save: a variant gives the result of the clean input.
 
 use std::fs;
 

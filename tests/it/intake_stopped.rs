@@ -1,4 +1,4 @@
-//! The metric `recadero_intake_stopped` (contract, section 6).
+//! The metric `recadero_intake_stopped`.
 
 use serde_json::Value;
 

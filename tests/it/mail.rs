@@ -1,4 +1,4 @@
-//! Notices by e-mail (contract, section 4), sent to a real SMTP server and parsed as a mail client does.
+//! Notices by e-mail, sent to a real SMTP server and parsed as a mail client does.
 
 mod losses;
 mod on_virtual_time;

@@ -1,4 +1,4 @@
-//! Notices to the URLs of a workspace (contract, section 4): Slack, Microsoft Teams and a program.
+//! Notices to the URLs of a workspace: Slack, Microsoft Teams and a program.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What operators see of a running process: its log and its metrics (contract, sections 1 and 6).
+//! What operators see of a running process: its log and its metrics.
 
 use std::io::ErrorKind::WouldBlock;
 use std::time::Duration;

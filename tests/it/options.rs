@@ -1,4 +1,4 @@
-//! Configuration (contract, section 1): invalid values, values in files, settings of the servers, and readiness.
+//! Configuration: invalid values, values in files, settings of the servers, and readiness.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,4 +1,4 @@
-//! What an endpoint's owner gets back after the receiver has failed for long (contract, section 4), on real servers.
+//! What an endpoint's owner gets back after the receiver has failed for long, on real servers.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Attacks on the port of the API and the console, by anonymous clients and by one tenant (contract, section 5). They
+//! Attacks on the port of the API and the console, by anonymous clients and by one tenant. They
 //! must not affect other clients.
 //!
 //! During each attack, a client at another address uses the API, the console and the probes over new connections, and

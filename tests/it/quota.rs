@@ -1,4 +1,4 @@
-//! The error quota (contract, section 4), and the notices about it on `recadero.outcomes`.
+//! The error quota, and the notices about it on `recadero.outcomes`.
 
 mod on_virtual_time;
 

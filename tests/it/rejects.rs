@@ -1,4 +1,4 @@
-//! Invalid messages and duplicates (contract, section 2). Invalid messages are moved to `recadero.rejected`, and do not
+//! Invalid messages and duplicates. Invalid messages are moved to `recadero.rejected`, and do not
 //! affect other events.
 
 use std::time::Duration;

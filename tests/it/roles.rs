@@ -1,4 +1,4 @@
-//! What processes tell each other about their roles (contract, section 6).
+//! What processes tell each other about their roles.
 
 use recadero::observe::finding::Severity;
 

@@ -1,4 +1,4 @@
-//! Connections to RabbitMQ and Redis (contract, section 1): TLS, credentials, names, permissions, and reported errors.
+//! Connections to RabbitMQ and Redis: TLS, credentials, names, permissions, and reported errors.
 
 mod managed_redis;
 mod messages;

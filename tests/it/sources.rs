@@ -1,4 +1,4 @@
-//! Sources: the messages of foreign exchanges become events (contract, section 2).
+//! Sources: the messages of foreign exchanges become events.
 
 use std::process::Command;
 use std::sync::Arc;

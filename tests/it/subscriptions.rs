@@ -1,4 +1,4 @@
-//! Changed subscriptions (contract, section 3): waiting events of types that are no longer subscribed are skipped.
+//! Changed subscriptions: waiting events of types that are no longer subscribed are skipped.
 
 use std::sync::Arc;
 

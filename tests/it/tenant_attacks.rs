@@ -1,4 +1,4 @@
-//! Attacks by one tenant, with its own API token and its own receivers (contract, sections 3 to 5). They must not
+//! Attacks by one tenant, with its own API token and its own receivers. They must not
 //! affect other tenants.
 //!
 //! During each attack, another workspace uses the API, the console and the probes, and its events are delivered.

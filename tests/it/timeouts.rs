@@ -1,4 +1,4 @@
-//! An endpoint's own timeout (contract, section 3), on real servers.
+//! An endpoint's own timeout, on real servers.
 
 use std::time::Duration;
 

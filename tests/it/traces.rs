@@ -1,4 +1,4 @@
-//! Traces (contract, sections 1 to 3): the spans of an event, as a collector receives them.
+//! Traces: the spans of an event, as a collector receives them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

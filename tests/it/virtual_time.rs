@@ -1,4 +1,4 @@
-//! The rules of delivery on virtual time (contract, sections 3 and 4): order, retries, the error quota and isolation.
+//! The rules of delivery on virtual time: order, retries, the error quota and isolation.
 
 use std::time::Duration;
 

@@ -1,5 +1,4 @@
-//! Attempts over real sockets: the reason of each kind of failure, and what must never happen
-//! (docs/reference/contract.md, section 3).
+//! Attempts over real sockets: the reason of each kind of failure, and what must never happen.
 
 // Tests may panic and read the time.
 #![allow(clippy::disallowed_methods, clippy::unwrap_used)]

@@ -1,4 +1,4 @@
-//! Checks a trace against sections 2 to 4 of `docs/reference/contract.md`, and against nothing else: the checker uses
+//! Checks a trace against the rules of intake, delivery and the error quota, and against nothing else: the checker uses
 //! none of the service's types and has its own model of the service.
 //!
 //! - [`model`] follows the trace entry by entry, and reports a violation where it happens.
@@ -32,13 +32,13 @@ mod state;
 use crate::trace::{Entry, TraceEvent};
 use model::Model;
 
-/// The delays before the second, third and fourth attempt (section 3, *Retries*).
+/// The delays before the second, third and fourth attempt.
 const RETRY_DELAYS_MS: [u64; 3] = [30_000, 60_000, 90_000];
 
-/// The time limit of an attempt (section 1, `RECADERO_TIMEOUT`).
+/// The time limit of an attempt (`RECADERO_TIMEOUT`).
 const TIMEOUT_MS: u64 = 5_000;
 
-/// The settings of a scenario (section 1).
+/// The settings of a scenario.
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub quota: QuotaSettings,
@@ -66,85 +66,85 @@ pub struct QuotaSettings {
     pub per_endpoint: bool,
 }
 
-/// What must hold in every trace, with the sections of `docs/reference/contract.md` that promise it.
+/// What must hold in every trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Invariant {
-    /// Section 2, *Intake*: no message is left in RabbitMQ some minutes after the last fault.
+    /// No message is left in RabbitMQ some minutes after the last fault.
     Intake,
-    /// Section 2, *Rejected messages*: a message that can never be delivered is rejected, unchanged and with the right
+    /// A message that can never be delivered is rejected, unchanged and with the right
     /// reason, before it is acknowledged. No other message is rejected.
     Rejections,
-    /// Section 3, *Order*: events are sent one at a time, each after its predecessor was delivered, dropped or skipped.
+    /// Events are sent one at a time, each after its predecessor was delivered, dropped or skipped.
     /// If the endpoint has several lanes, this holds per contact. The predecessor of an event can also be ahead of it in its
     /// batch.
     Order,
-    /// Section 3, *Order*, and section 4: an attempt is made only under a current lease, to the current URL, and while
+    /// An attempt is made only under a current lease, to the current URL, and while
     /// the endpoint is enabled and the workspace's plan includes webhooks.
     Attempts,
-    /// Section 3, *At least once*: an attempt is repeated only if its process crashed or was paused before the outcome
+    /// An attempt is repeated only if its process crashed or was paused before the outcome
     /// was recorded.
     Repeats,
-    /// Section 3, *Retries*: retries take place at the right time, and the event is dropped or held after the last one. While
+    /// Retries take place at the right time, and the event is dropped or held after the last one. While
     /// the endpoint is failing, they can be later, but never earlier.
     Retries,
-    /// Section 3, *Failing endpoints* and *Retries*: while an endpoint is failing, only one of its events uses attempts,
+    /// While an endpoint is failing, only one of its events uses attempts,
     /// and not before the time that the receiver has asked for. Others are tried one at a time, ever more rarely.
     FailingEndpoints,
-    /// Section 3, *Pace*: an endpoint gets no more requests than its rate allows. After it was enabled, the number of
+    /// An endpoint gets no more requests than its rate allows. After it was enabled, the number of
     /// attempts in progress grows from one.
     Pace,
-    /// Section 3, *Batches*: a batch has the wanted events at the front of a lane, within the endpoint's limits, and its id
+    /// A batch has the wanted events at the front of a lane, within the endpoint's limits, and its id
     /// follows from them. Success delivers all of them in one commit, each with its row. Only the first can be dropped.
     Batches,
-    /// Section 3, *Batches*: after a failure that content or size may have caused, a smaller batch follows, and no attempt
+    /// After a failure that content or size may have caused, a smaller batch follows, and no attempt
     /// or quota is used. After two of these in a row, the first event goes alone. After one that is unanswered, it does
     /// so after a pause.
     Splits,
-    /// Section 3, *Changed subscriptions*: an event is skipped if, and only if, its endpoint is not subscribed to its
+    /// An event is skipped if, and only if, its endpoint is not subscribed to its
     /// type when its turn comes.
     Subscriptions,
-    /// Section 3: `webhook-timestamp` is the time of the attempt by the clock of the process.
+    /// `webhook-timestamp` is the time of the attempt by the clock of the process.
     Timestamp,
-    /// Section 3, *Delivered and failed attempts*: every attempt is recorded once, with its real outcome, and the
+    /// Every attempt is recorded once, with its real outcome, and the
     /// endpoint's log shows all of them.
     AttemptLog,
-    /// Section 2, *Intake*, section 3, *Conditions*, and section 4: an accepted event goes to all endpoints that it
+    /// An accepted event goes to all endpoints that it
     /// belongs to and to no others.
     /// At each of them it is in exactly one place: the backlog, the delivered or skipped events, or the dropped list.
     Accounting,
-    /// Section 4, *Disabling and enabling*: the failure that exceeds the limit disables its endpoint, as does the
+    /// The failure that exceeds the limit disables its endpoint, as does the
     /// status 410, and no other failure does. Failures that overlap count once.
     Quota,
-    /// Section 4, *Automatic recovery*: an endpoint that the quota has disabled is attempted after each wait if it may
+    /// An endpoint that the quota has disabled is attempted after each wait if it may
     /// recover, and enabled when it has delivered an event. Failures until then use no attempts.
     Recovery,
-    /// Section 4, *Restoring dropped events*: an event is restored if, and only if, the owner has not discarded it, no
+    /// An event is restored if, and only if, the owner has not discarded it, no
     /// later one of its lane was delivered, and the backlog has room. No event expires soon after that.
     Restoration,
-    /// Section 4, *Taking over from another sender*: the events up to the named one are removed, and no others.
+    /// The events up to the named one are removed, and no others.
     Handover,
-    /// Section 2, *Outcomes*, and section 4, *Notices*: there is one notice for each disabling, enabling and drop.
+    /// There is one notice for each disabling, enabling and drop.
     Notices,
-    /// Section 4, *Memory*: history gives way first. Events are evicted only if the store would be under pressure
+    /// History gives way first. Events are evicted only if the store would be under pressure
     /// without history: from inactive endpoints, or from those that are behind when the intake is about to stop for
     /// others. In the end, history leaves room for the intake.
     Memory,
-    /// Section 3, *Isolation*, and section 4, *Memory*: beside any neighbours, a small workspace gets all events that its
+    /// Beside any neighbours, a small workspace gets all events that its
     /// receiver accepts. They wait at most a minute, unless their own lane or endpoint, or a fault of the service, is the reason.
     Isolation,
-    /// Section 3, *Batches* and *Failing endpoints*: an event that the receiver would accept alone is dropped or held only by
+    /// An event that the receiver would accept alone is dropped or held only by
     /// an outage of its endpoint, or by a limit that is reached. An outage costs many lanes about what it costs one.
     Blame,
-    /// Section 5, *Archive*: it has each routed event, each recorded attempt and each drop once, within two minutes. What it
+    /// It has each routed event, each recorded attempt and each drop once, within two minutes. What it
     /// lacks is counted in its gaps. A follower of the event log gets each of its events once, or is told of a gap.
     /// It has no event that arrived while its workspace was deleted.
     Archive,
     /// *State of an event*: a row has the consequence that its attempt had, and a delivered event is listed as delivered.
     Reports,
-    /// Section 3, *Egress outages*: among several workspaces, an outage of our own counts no failure, so it drops nothing and
+    /// Among several workspaces, an outage of our own counts no failure, so it drops nothing and
     /// disables nobody. A process that alone is cut off soon claims no lanes.
     EgressOutages,
-    /// Section 3, *Egress outages*: receivers that really die, one or many, are disabled while the witnesses work.
+    /// Receivers that really die, one or many, are disabled while the witnesses work.
     DeadReceivers,
 }
 

@@ -17,7 +17,7 @@
 //!
 //! # What is checked
 //!
-//! [`check::Invariant`] lists the invariants, each with its section of `docs/reference/contract.md`. Two other tests
+//! [`check::Invariant`] lists the invariants. Two other tests
 //! use the same simulations:
 //!
 //! - [`mutations`] switches on the deliberate [`bugs`] one by one. Each must violate an invariant.

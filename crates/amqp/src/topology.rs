@@ -1,4 +1,4 @@
-//! Declares or checks the exchanges and queues in RabbitMQ (contract, section 2).
+//! Declares or checks the exchanges and queues in RabbitMQ.
 //!
 //! ```text
 //!                                      one queue                   several queues

@@ -1,4 +1,4 @@
-//! The HTTP API (section 5 of the contract), in folders by subject, and the server that the console uses as well.
+//! The HTTP API, in folders by subject, and the server that the console uses as well.
 //!
 //! - Extractors check the caller (`auth`), the path (`path`) and the request body (`body`) before a handler runs. Every
 //!   error is a [`Problem`].
@@ -66,7 +66,7 @@ pub fn routes(service: &Arc<Service>, explorer: Router<Arc<Service>>) -> Router<
     routes.route_layer(middleware::from_fn_with_state(Arc::clone(service), auth::authenticate)).merge(pages)
 }
 
-/// The routes of section 5 of the contract, each with its part of the OpenAPI document.
+/// The routes, each with its part of the OpenAPI document.
 fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Service>> {
     let publish = OpenApiRouter::new().routes(routes!(publish::publish));
     OpenApiRouter::new()

@@ -1,4 +1,4 @@
-//! Errors, as RFC 9457 `application/problem+json` with a stable code (section 5 of the contract).
+//! Errors, as RFC 9457 `application/problem+json` with a stable code.
 
 use std::time::Duration;
 

@@ -13,7 +13,7 @@ use crate::json::Decimal;
 use crate::parsing::input::typed;
 use crate::security::sha256;
 
-/// Maximum length of a workspace id or event id, in bytes (contract, section 2).
+/// Maximum length of a workspace id or event id, in bytes.
 pub const ID_BYTES_MAX: usize = 128;
 
 /// What [`WorkspaceId::parse`] accepts, as a regular expression for API documents.
@@ -72,7 +72,7 @@ macro_rules! text_id {
 }
 
 text_id! {
-    /// The id of a workspace: 1 to 128 characters of `A-Z a-z 0-9 . _ - : @ | + =`, but not `.` or `..` (contract, section 2).
+    /// The id of a workspace: 1 to 128 characters of `A-Z a-z 0-9 . _ - : @ | + =`, but not `.` or `..`.
     WorkspaceId
 }
 text_id! {
@@ -80,7 +80,7 @@ text_id! {
     EndpointId
 }
 text_id! {
-    /// The id of an event: 1 to 128 visible ASCII characters, but not `.` or `..` (contract, section 2).
+    /// The id of an event: 1 to 128 visible ASCII characters, but not `.` or `..`.
     EventId
 }
 text_id! {

@@ -1,4 +1,4 @@
-//! Validates the JSON of a published event and writes it in compact form, in one pass (contract, sections 2 and 3).
+//! Validates the JSON of a published event and writes it in compact form, in one pass.
 //!
 //! Receivers verify a signature over the exact bytes that they get, with JSON parsers of every kind. The output is
 //! therefore JSON that all parsers read alike (RFC 8259, UTF-8, no duplicate keys, limited nesting), and it keeps

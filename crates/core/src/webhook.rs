@@ -1,5 +1,4 @@
-//! Webhook requests: where they may go, their headers and signatures, and the interface that sends them (contract,
-//! section 3).
+//! Webhook requests: where they may go, their headers and signatures, and the interface that sends them.
 
 pub mod access_tokens;
 mod authorization;
@@ -58,7 +57,7 @@ pub struct Request {
     pub url: Arc<Url>,
     /// The event as JSON.
     pub body: Bytes,
-    /// All headers of section 3 (see [`headers::build`]).
+    /// All headers of the request (see [`headers::build`]).
     pub headers: HeaderMap,
     /// Where to get an access token, if the receiver requires one.
     pub tokens: Option<Arc<AccessTokens>>,

@@ -1,4 +1,4 @@
-//! Permits for attempts: how many may be in progress, and for whom (contract, section 3, *Isolation*).
+//! Permits for attempts: how many may be in progress, and for whom.
 //!
 //! The scheduler counts permits in [`Permits`], without a lock. It shares an [`AttemptSlot`] with each worker, and
 //! [`PoolPermits`] with the routers of its process. `docs/design.md#permits` explains the three pools.

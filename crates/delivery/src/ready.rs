@@ -1,7 +1,7 @@
 //! Ready lanes that wait for a permit, and the order in which they get one.
 //!
 //! Workspaces take turns, however many lanes each of them has. While other workspaces wait, none gets more than its
-//! share of the suspect permits (`docs/reference/contract.md`, section 3, *Isolation*). A workspace that waits alone
+//! share of the suspect permits. A workspace that waits alone
 //! can have all of them.
 
 use recadero_core::ids::{LaneId, WorkspaceId};

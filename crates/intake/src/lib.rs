@@ -1,4 +1,4 @@
-//! Intake: moves events from RabbitMQ's ordered queues into the store's lanes (contract, section 2).
+//! Intake: moves events from RabbitMQ's ordered queues into the store's lanes.
 //!
 //! One [`router::Router`] per queue takes the available messages in order, appends them, waits until they are durable
 //! and acknowledges the whole batch at once.

@@ -1,4 +1,4 @@
-//! Publishes notices to `recadero.outcomes` (contract, section 2).
+//! Publishes notices to `recadero.outcomes`.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
 //! Sends notices to the URLs of a workspace: to Slack and Microsoft Teams with the text of the e-mail, and to a program with
-//! the JSON of `recadero.outcomes` (contract, section 4).
+//! the JSON of `recadero.outcomes`.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Makes sure that appended events are as durable as `RECADERO_DURABILITY` requires (contract, section 1).
+//! Makes sure that appended events are as durable as `RECADERO_DURABILITY` requires.
 
 pub(super) mod required;
 

@@ -1,4 +1,4 @@
-//! Sends requests with an access token (contract, section 3), and fetches the tokens.
+//! Sends requests with an access token, and fetches the tokens.
 //!
 //! A token is fetched before the attempt begins, like other things that an attempt needs, so a slow token server does not
 //! shorten the receiver's time. The lease of the lane limits how long this may take. A receiver that refuses the token with

@@ -7,7 +7,7 @@
 //! stop while the machine is suspended. By the time it wakes up, another worker may hold the lane's lease. The body
 //! therefore checks a clock that also runs during suspend, and returns an error after the deadline. Over HTTP/1.1,
 //! hyper buffers the head until it has the body, so the head is not sent either. Bytes that the connection has already
-//! taken may still arrive late (`docs/reference/contract.md`, section 3).
+//! taken may still arrive late.
 
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};

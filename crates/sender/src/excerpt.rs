@@ -15,7 +15,7 @@ use tokio::time::Sleep;
 
 mod readable;
 
-/// How much of a body is read (contract, section 3). If the body is longer, the connection is closed.
+/// How much of a body is read. If the body is longer, the connection is closed.
 pub const BODY_BYTES_MAX: usize = 16 * 1024;
 
 /// The maximum length of an excerpt, in bytes.

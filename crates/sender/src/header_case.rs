@@ -1,4 +1,4 @@
-//! Sends header names over HTTP/1.1 in the case that the contract documents (contract, section 3).
+//! Sends header names over HTTP/1.1 in the case that the contract documents.
 //!
 //! Header names are case-insensitive, but some receivers look them up in one case only. hyper capitalises each word
 //! (`X-Webhook-Signature`). That is right for all names except those whose specifications use lower case

@@ -1,4 +1,4 @@
-//! Sends one webhook request and reports the result (contract, section 3).
+//! Sends one webhook request and reports the result.
 //!
 //! An attempt's time limit covers everything from the first DNS packet to the status line. The response body is then
 //! read for the log, up to a maximum size and within the same time limit. The body never changes the outcome.

@@ -1,4 +1,4 @@
-//! Decides whether a failed request may be sent once more within the same attempt (contract, section 3).
+//! Decides whether a failed request may be sent once more within the same attempt.
 //!
 //! The receiver may have closed a reused connection while the request was on its way. That does not mean that the
 //! receiver has a problem, so it is not a failed attempt. Over HTTP/1.1 it is impossible to know whether the receiver

@@ -1,6 +1,6 @@
 //! Reads the status line before the rest of a response's head has arrived.
 //!
-//! An attempt's time limit ends with the status line (contract, sections 1 and 3), but hyper reports a response only
+//! An attempt's time limit ends with the status line, but hyper reports a response only
 //! once its head is complete. Each HTTP/1 connection therefore records the last status that it received, above TLS.
 //! That status counts if the time limit passes before the head is complete, or if the connection ends in the middle of
 //! the head. HTTP/2 has no status line: a head is delivered as a whole.

@@ -1,4 +1,4 @@
-//! Compares received events with the JSON Schemas of the event catalogue (contract, section 2).
+//! Compares received events with the JSON Schemas of the event catalogue.
 //!
 //! An event that does not match is delivered like any other. It is counted and logged, because the publisher and the
 //! catalogue disagree, and receivers rely on the catalogue.

@@ -1,4 +1,4 @@
-//! `recadero archive export`: writes the records of a period as NDJSON (contract, section 7).
+//! `recadero archive export`: writes the records of a period as NDJSON.
 
 use std::io::{self, BufWriter, Write};
 

@@ -1,4 +1,4 @@
-//! Reads the members of a batch (contract, section 3, *Batches*).
+//! Reads the members of a batch.
 
 use axum::http::HeaderMap;
 use recadero_core::attempts::batch::BATCH_EVENTS_MAX;

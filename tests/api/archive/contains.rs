@@ -1,4 +1,4 @@
-//! Searching the payloads of the event log, in the API and the console (contract, section 5, *Event log*).
+//! Searching the payloads of the event log, in the API and the console.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! The log of a workspace's events (contract, section 5, *Event log*).
+//! The log of a workspace's events.
 
 use std::time::Duration;
 

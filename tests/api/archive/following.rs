@@ -1,4 +1,4 @@
-//! Following the log of a workspace's events (contract, section 5, *Following the log*).
+//! Following the log of a workspace's events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

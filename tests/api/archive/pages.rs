@@ -1,4 +1,4 @@
-//! The events of a workspace in the console, from the archive's log (contract, section 5, *Events in the console*).
+//! The events of a workspace in the console, from the archive's log.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! *Send again* in the console, and the advice that a replay without `archive` gives (contract, section 5, *Replays*).
+//! *Send again* in the console, and the advice that a replay without `archive` gives.
 
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::WorkspaceId;

@@ -1,4 +1,4 @@
-//! Whatever RabbitMQ confirms is delivered or rejected, and the next event arrives (contract, section 2).
+//! Whatever RabbitMQ confirms is delivered or rejected, and the next event arrives.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

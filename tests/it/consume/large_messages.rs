@@ -1,4 +1,4 @@
-//! The memory for messages is bounded in bytes (contract, section 2).
+//! The memory for messages is bounded in bytes.
 
 use std::time::Duration;
 

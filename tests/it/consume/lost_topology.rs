@@ -1,4 +1,4 @@
-//! A lost exchange, queue or binding is restored within ten seconds, or reported (contract, section 2).
+//! A lost exchange, queue or binding is restored within ten seconds, or reported.
 
 use std::time::Duration;
 

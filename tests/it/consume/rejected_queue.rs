@@ -1,4 +1,4 @@
-//! The order of `recadero.rejected`, its size, and the events that expire into it (contract, section 2).
+//! The order of `recadero.rejected`, its size, and the events that expire into it.
 
 use std::sync::Arc;
 

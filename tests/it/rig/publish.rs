@@ -1,4 +1,4 @@
-//! A client that publishes events with publisher confirms, as the contract (section 2) requires.
+//! A client that publishes events with publisher confirms, as every publisher should.
 
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable};

@@ -12,7 +12,7 @@ const START_WITHIN_MS: u64 = 9_000;
 /// How late a retry may be if there were no faults. It may have to wait for a permit.
 const RETRY_LATENESS_MS: u64 = 3_000;
 
-/// The status that disables an endpoint at once (section 4).
+/// The status that disables an endpoint at once.
 const STATUS_GONE: u16 = 410;
 
 /// How old `webhook-timestamp` may be when the request arrives.

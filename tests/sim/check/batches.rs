@@ -10,7 +10,7 @@ use super::model::Model;
 use super::state::{Delivery, DeliveryKey, DeliveryState, EndedAttempt, Lease};
 use crate::trace::{Batch, BatchLimits, BatchRow, Member};
 
-/// The statuses at which a batch is not split (section 3, *Batches*).
+/// The statuses at which a batch is not split.
 const WHOLE_STATUSES: [u16; 3] = [200, 410, 429];
 
 /// After this many splits in a row, the first event goes alone.

@@ -9,7 +9,7 @@ use super::state::{DeliveryKey, DeliveryState, Endpoint, Lease};
 use super::{Invariant, Settings};
 use crate::trace::Rate;
 
-/// A gentle start ends at this pace (section 3, *Pace*).
+/// A gentle start ends at this pace.
 const FULL_PACE: u32 = 1_000;
 
 /// The health of an endpoint. Times are in milliseconds.

@@ -7,7 +7,7 @@ use super::health::Probe;
 use super::model::Model;
 use super::state::{Delivery, DeliveryKey, DeliveryState, Lease};
 
-/// The statuses that make an endpoint with one lane failing (section 3, *Failing endpoints*).
+/// The statuses that make an endpoint with one lane failing.
 const FAILING_STATUSES: [u16; 6] = [408, 425, 429, 502, 503, 504];
 
 /// Failures within this time are close together.

@@ -1,4 +1,4 @@
-//! A second count of the error quota (section 4).
+//! A second count of the error quota.
 //!
 //! A failure counts from the end of its attempt. A process reports how long ago that was, and its commit can take a
 //! while to arrive, above all if the process is paused just then. The time that the store uses is therefore somewhere

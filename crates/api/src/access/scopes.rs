@@ -1,4 +1,4 @@
-//! What a workspace token may do in its workspace (contract, section 5, *Workspace tokens*).
+//! What a workspace token may do in its workspace.
 
 use crate::{Code, Problem};
 

@@ -30,7 +30,7 @@ use crate::{Code, Problem, Service, audit, problem};
 /// The default lifetime of a token, in seconds.
 const TTL_DEFAULT_S: u64 = 60 * 60;
 
-/// How long a one-time code can be used (section 5 of the contract).
+/// How long a one-time code can be used.
 pub const CODE_TTL: Duration = Duration::from_secs(10 * 60);
 
 /// Bytes of randomness in a one-time code.

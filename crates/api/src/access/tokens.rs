@@ -1,5 +1,4 @@
-//! Workspace tokens. Each gives access to one workspace, expires, and can be limited to some scopes (section 5 of the
-//! contract).
+//! Workspace tokens. Each gives access to one workspace, expires, and can be limited to some scopes.
 //!
 //! A token contains what it grants, signed with one of `RECADERO_TOKEN_KEYS`. Nothing is stored for it, so every
 //! replica accepts a new token at once. Tokens are revoked in two ways:

@@ -1,4 +1,4 @@
-//! Publishes events over HTTP, for publishers without AMQP (section 2 of the contract).
+//! Publishes events over HTTP, for publishers without AMQP.
 //!
 //! The body is published to RabbitMQ unchanged. From there it is an event like any other, with the same checks, order
 //! and deduplication. An event that the router would reject is already refused here, so that the publisher sees the

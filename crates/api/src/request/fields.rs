@@ -26,7 +26,7 @@ pub const DESCRIPTION_CHARS_MAX: usize = 500;
 /// The maximum number of e-mail addresses that get a workspace's notices.
 pub const NOTIFY_MAX: usize = 20;
 
-/// The maximum number of lanes of an endpoint (section 3 of the contract).
+/// The maximum number of lanes of an endpoint.
 pub const LANES_MAX: u16 = 64;
 
 /// The maximum number of event types in a subscription. Wildcards stand for more.

@@ -1,4 +1,4 @@
-//! Attempts and their outcomes: what a request led to, and whether it counts as delivered (contract, section 3).
+//! Attempts and their outcomes: what a request led to, and whether it counts as delivered.
 
 use std::fmt;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::remark::Remark;
 use crate::settings::subscription::SkipReason;
 pub use crate::settings::success::SuccessRule;
 
-/// Why an attempt failed. Labels `recadero_delivery_attempts_total` (contract, sections 3 and 6).
+/// Why an attempt failed. Labels `recadero_delivery_attempts_total`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FailureReason {

@@ -1,4 +1,4 @@
-//! Batches: several events of a lane in one request (contract, section 3, *Batches*).
+//! Batches: several events of a lane in one request.
 //!
 //! A batch is an attempt of its lane's head. The events behind the head are its *followers*: they share its success, and
 //! none of its failures. If a follower or the size may have caused a failure, the batch is *split*: a smaller one follows,

@@ -1,4 +1,4 @@
-//! Tells an outage of our own network from the failure of a receiver (contract, section 3, *Egress outages*).
+//! Tells an outage of our own network from the failure of a receiver.
 //!
 //! An attempt passes [stages](Stage) before the receiver has the request. A failure there only raises a suspicion. It is
 //! decided by *controls*: lookups or connections, without a request, to [witnesses].

@@ -1,4 +1,4 @@
-//! The health of an endpoint: which of its lanes may make an attempt, and when (contract, section 3, *Failing endpoints*).
+//! The health of an endpoint: which of its lanes may make an attempt, and when.
 //!
 //! An endpoint is *failing* during an [`outage`]. Then only one lane uses attempts and quota, the *prober*. The others wait
 //! until an event is delivered. An outage of an endpoint with 64 lanes therefore has the same consequences as that of an

@@ -1,4 +1,4 @@
-//! The error quota: a sliding window of failed attempts (contract, section 4).
+//! The error quota: a sliding window of failed attempts.
 //!
 //! The Redis store keeps the window as a sorted set and counts it in the commit script. The memory store uses this
 //! implementation, and tests compare the two.

@@ -1,4 +1,4 @@
-//! The retry schedule (contract, section 3, *Retries*).
+//! The retry schedule.
 
 use std::time::Duration;
 

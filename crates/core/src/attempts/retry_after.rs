@@ -2,7 +2,7 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-/// The statuses for which `Retry-After` delays the next attempt (contract, section 3, *Retries*).
+/// The statuses for which `Retry-After` delays the next attempt.
 pub fn applies_to(status: u16) -> bool {
     matches!(status, 429 | 503)
 }

@@ -1,4 +1,4 @@
-//! The certificate with which Recadero identifies itself to an endpoint's receiver (mutual TLS; contract, section 3).
+//! The certificate with which Recadero identifies itself to an endpoint's receiver (mutual TLS).
 
 use std::fmt;
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::header_names::RESERVED;
 
-/// The maximum number of custom headers of an endpoint (contract, section 3).
+/// The maximum number of custom headers of an endpoint.
 pub const CUSTOM_HEADERS_MAX: usize = 10;
 
 /// The longest name, in bytes.

@@ -1,5 +1,5 @@
 //! The signature of another sender (`RECADERO_SIGNATURE`), which requests have besides Recadero's own. Receivers that verify
-//! it need no change when their platform moves to Recadero (contract, section 3).
+//! it need no change when their platform moves to Recadero.
 //!
 //! This module describes it, and [`webhook::sign`](crate::webhook::sign) computes it. The presets are descriptions like an
 //! operator's, so they have no code of their own.

@@ -1,4 +1,4 @@
-//! The names of the headers that Recadero sets (contract, section 3).
+//! The names of the headers that Recadero sets.
 
 use http::HeaderName;
 use http::header::{CONTENT_TYPE, USER_AGENT};
@@ -62,5 +62,5 @@ pub const RESERVED: [HeaderName; 10] = [
 ];
 
 /// The headers whose specifications write their names in lower case. They are sent so over HTTP/1.1; in all other
-/// names, each word begins with a capital (contract, section 3).
+/// names, each word begins with a capital.
 pub const LOWER_CASE: [HeaderName; 4] = [WEBHOOK_ID, WEBHOOK_TIMESTAMP, WEBHOOK_SIGNATURE, TRACEPARENT];

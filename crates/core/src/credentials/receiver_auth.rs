@@ -1,4 +1,4 @@
-//! How Recadero authenticates itself to an endpoint's receiver, in addition to the signatures (contract, section 3).
+//! How Recadero authenticates itself to an endpoint's receiver, in addition to the signatures.
 
 use std::collections::BTreeMap;
 use std::fmt;

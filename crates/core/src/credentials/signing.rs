@@ -1,4 +1,4 @@
-//! Secret rotation: which of an endpoint's secrets sign a delivery (contract, section 3).
+//! Secret rotation: which of an endpoint's secrets sign a delivery.
 //!
 //! After a rotation, the previous secret stays active until its overlap ends: deliveries are signed with it as well.
 //! `webhook-signature` contains a signature for each active secret. `X-Webhook-Signature` has room for only one. It is

@@ -1,4 +1,4 @@
-//! Validates published messages: the checks of the contract, section 2, in its order, and the body that is delivered.
+//! Validates published messages: the checks, in their order, and the body that is delivered.
 //!
 //! All checks run before anything is stored. A message that can never be delivered is rejected with a clear reason, and
 //! the rest of the service handles only valid events.
@@ -93,7 +93,7 @@ pub struct Rejection {
     pub detail: String,
 }
 
-/// The reasons for rejecting a message (contract, section 2).
+/// The reasons for rejecting a message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum RejectReason {
     /// The body is larger than `RECADERO_MAX_EVENT_BYTES`.
@@ -185,7 +185,7 @@ impl fmt::Display for RejectReason {
     }
 }
 
-/// Validates a message and converts it to an event (contract, section 2).
+/// Validates a message and converts it to an event.
 ///
 /// `max_bytes` is the maximum size of the published body (`RECADERO_MAX_EVENT_BYTES`).
 pub fn decode(published: &PublishedMessage<'_>, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {

@@ -1,4 +1,4 @@
-//! Messages that RabbitMQ delivers (contract, section 2).
+//! Messages that RabbitMQ delivers.
 //!
 //! The AMQP client notes in [`READER_HEADERS`] what it has left out.
 

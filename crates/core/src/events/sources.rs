@@ -1,4 +1,4 @@
-//! Sources: exchanges of other services, and where their messages have the parts of an event (contract, section 2).
+//! Sources: exchanges of other services, and where their messages have the parts of an event.
 //!
 //! A message names its exchange in [`SOURCE_HEADER`](crate::events::message::SOURCE_HEADER). The AMQP client sets it when it
 //! reads the message, and a rejected message keeps it, so a replay through Recadero's own exchange is mapped alike.

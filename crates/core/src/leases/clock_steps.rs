@@ -1,4 +1,4 @@
-//! What happens when the store's clock steps (contract, section 3, *The clock of Redis*).
+//! What happens when the store's clock steps.
 //!
 //! - **Back.** Stored times then lie too far ahead. Maintenance shortens each wait that is longer than any that the
 //!   policy allows ([`WaitLimits`]). This needs no memory of the step, so it also works after a restart.

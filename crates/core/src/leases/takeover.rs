@@ -1,4 +1,4 @@
-//! When a deliverer may take over a lane whose lease has ended (contract, section 3).
+//! When a deliverer may take over a lane whose lease has ended.
 //!
 //! A lease also ends while the store is unavailable. Its holder is then still alive, and has an outcome to commit. A
 //! takeover would send that event again. So a deliverer takes over lanes only after the store has been available for a

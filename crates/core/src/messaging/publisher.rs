@@ -6,9 +6,9 @@ use bytes::Bytes;
 use crate::events::message::{Properties, WORKSPACE_HEADER};
 use crate::ids::{EventId, EventType, WorkspaceId};
 
-/// The default name of the topic exchange for events (contract, section 2).
+/// The default name of the topic exchange for events.
 pub const DEFAULT_EXCHANGE: &str = "recadero.events";
-/// The topic exchange for notices (contract, section 2).
+/// The topic exchange for notices.
 pub const OUTCOMES: &str = "recadero.outcomes";
 /// Maximum length of a routing key in AMQP 0-9-1, in bytes.
 pub const ROUTING_KEY_BYTES_MAX: usize = 255;
@@ -41,7 +41,7 @@ pub struct OutgoingMessage {
 }
 
 impl OutgoingMessage {
-    /// Creates a message for an event (contract, section 2). `id` is optional if the body has an `event_id`.
+    /// Creates a message for an event. `id` is optional if the body has an `event_id`.
     pub fn event(
         exchange: &str,
         workspace: &WorkspaceId,

@@ -1,5 +1,4 @@
-//! Rejected messages: messages that can never be delivered, and how they are published again after a fix (contract,
-//! sections 2 and 5).
+//! Rejected messages: messages that can never be delivered, and how they are published again after a fix.
 //!
 //! The queue [`REJECTED`] is the only place where they are stored.
 //!
@@ -18,7 +17,7 @@ use crate::events::message::{FieldValue, ID_HEADER, Message, READER_HEADERS, SOU
 use crate::events::sources::Sources;
 use crate::security::sha256;
 
-/// The exchange and queue for messages that can never be delivered (contract, section 2).
+/// The exchange and queue for messages that can never be delivered.
 pub const REJECTED: &str = "recadero.rejected";
 /// The header with the reason code of a rejection.
 pub const REASON_HEADER: &str = "recadero-reason";

@@ -14,8 +14,7 @@ pub enum StoreError {
     /// The store has no memory left for new data. Operations that free memory still work.
     #[error("the store is full: {0}")]
     Full(String),
-    /// The store accepts new data, but does not make it as durable as `RECADERO_DURABILITY` demands (contract, section
-    /// 1).
+    /// The store accepts new data, but does not make it as durable as `RECADERO_DURABILITY` demands.
     #[error("the store does not reach the required durability: {0}")]
     NotDurable(String),
     /// The store refuses this operation, and would refuse it again. Examples are a key of the wrong type and an error

@@ -20,7 +20,7 @@ use crate::process::roles::Census;
 use crate::reporting::notice::{Channel, DisableReason, DropReason, EnableReason};
 use crate::settings::subscription::SkipReason;
 
-/// Why the intake of events is stopped. Labels `recadero_intake_stopped` (contract, section 6).
+/// Why the intake of events is stopped. Labels `recadero_intake_stopped`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum IntakeStop {
     /// Redis is out of memory.

@@ -1,4 +1,4 @@
-//! What people type and save (contract, section 1, *Text*).
+//! What people type and save.
 //!
 //! - [`file`](mod@file) turns the bytes of every file and API body into text.
 //! - [`typed`] cleans every variable, flag, query parameter and form field.

@@ -1,4 +1,4 @@
-//! The audit log: who did what to which workspace, endpoint or event (contract, section 5).
+//! The audit log: who did what to which workspace, endpoint or event.
 //!
 //! An entry never contains a value that was set, only the names of fields.
 

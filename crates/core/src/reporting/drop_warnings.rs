@@ -1,4 +1,4 @@
-//! When the owner of an endpoint is warned of dropped events (contract, section 4).
+//! When the owner of an endpoint is warned of dropped events.
 //!
 //! An endpoint with little traffic never exceeds the error quota, so without these warnings it could lose every event
 //! unnoticed. Drops that the owner has asked for cause none.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::audit::AuditEntry;
 use crate::ids::{EndpointId, EventId, WorkspaceId};
 
-/// Why an event was dropped. Labels `recadero_events_dropped_total` (contract, section 6).
+/// Why an event was dropped. Labels `recadero_events_dropped_total`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DropReason {
@@ -161,7 +161,7 @@ impl WarningReason {
 /// every program that watches for lost events knows.
 pub const EVICTION_WARNING_PREFIX: &str = "evicted-";
 
-/// What a notice is about. The names are the routing keys on `recadero.outcomes` (contract, section 2).
+/// What a notice is about. The names are the routing keys on `recadero.outcomes`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum NoticeKind {
     /// An endpoint was disabled.

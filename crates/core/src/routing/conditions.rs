@@ -1,4 +1,4 @@
-//! Conditions: which events of a type an endpoint wants, by their content (contract, section 3, *Conditions*).
+//! Conditions: which events of a type an endpoint wants, by their content.
 //!
 //! A condition is a pattern in the syntax of Amazon EventBridge. It is checked when an event is routed, so an event that
 //! does not match never reaches a lane. A change of conditions applies to later events only.

@@ -1,4 +1,4 @@
-//! The rules that an operator can configure. The defaults are those of the contract, section 1.
+//! The rules that an operator can configure. The defaults are those of `recadero serve`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -182,7 +182,7 @@ impl OnExhausted {
     }
 }
 
-/// The error quota (contract, section 4).
+/// The error quota.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Quota {
     /// How many failures the window can hold. The next one disables the endpoint.

@@ -1,4 +1,4 @@
-//! Subscriptions: which event types an endpoint receives (contract, section 3, *Changed subscriptions*).
+//! Subscriptions: which event types an endpoint receives.
 //!
 //! Subscriptions are checked when an event is routed, and again when it becomes the head of its lane. An event whose
 //! type is no longer subscribed is skipped then.
@@ -13,10 +13,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{EventType, ID_BYTES_MAX};
 
-/// Subscribes to all event types (contract, section 5).
+/// Subscribes to all event types.
 pub const ALL_EVENTS: &str = "*";
 
-/// Why an event left its lane without an attempt. Labels `recadero_events_skipped_total` (contract, section 6).
+/// Why an event left its lane without an attempt. Labels `recadero_events_skipped_total`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SkipReason {

@@ -1,4 +1,4 @@
-//! Which HTTP statuses count as delivered (contract, section 3).
+//! Which HTTP statuses count as delivered.
 
 use std::fmt;
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! The archive: the history of events and attempts in object storage (contract, section 5, *Archive*).
+//! The archive: the history of events and attempts in object storage.
 //!
 //! The crate `recadero-archive` implements it, and fills it from the [journal](super::journal).
 

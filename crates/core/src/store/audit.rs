@@ -1,4 +1,4 @@
-//! The audit log (contract, section 5, *Audit log*).
+//! The audit log.
 //!
 //! Each workspace has a log. Entries that belong to no workspace have one of their own. A log outlives its workspace,
 //! because it also says who deleted it.

@@ -1,4 +1,4 @@
-//! Erases the data of a contact (contract, section 5, *Erasure*).
+//! Erases the data of a contact.
 
 use std::ops::{Add, AddAssign};
 

@@ -1,4 +1,4 @@
-//! The log of a workspace's events, a view of the [archive](super::archive) (contract, section 5, *Event log*).
+//! The log of a workspace's events, a view of the [archive](super::archive).
 
 use std::fmt;
 use std::ops::Range;

@@ -1,4 +1,4 @@
-//! Takes an endpoint over from another sender (contract, section 4): the events that the other sender has delivered are
+//! Takes an endpoint over from another sender: the events that the other sender has delivered are
 //! removed, and the endpoint is enabled.
 //!
 //! Events are removed from the oldest to the newest, in steps, and the step that removes the named event also enables the

@@ -1,4 +1,4 @@
-//! What became of an endpoint's events, by their numbers (contract, section 3, *Sequence numbers*).
+//! What became of an endpoint's events, by their numbers.
 
 use super::{PAGE_ROWS_MAX, QueryStore, Result};
 use crate::attempts::attempt::Outcome;

@@ -133,7 +133,7 @@ pub struct Postponement {
     pub may_lose_events: bool,
 }
 
-/// The two kinds of lanes. Each has its own permits (contract, section 3, *Isolation*).
+/// The two kinds of lanes. Each has its own permits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Pool {
     /// The last attempt succeeded, or there was none.

@@ -31,7 +31,7 @@ pub const LANE_GENERATIONS_MAX: usize = 8;
 /// The maximum size of all conditions of a workspace. Every router that knows the workspace has them in memory.
 pub const WORKSPACE_CONDITIONS_BYTES_MAX: usize = 256 << 10;
 
-/// The record of a workspace (contract, section 5).
+/// The record of a workspace.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Workspace {
     /// The plan, which decides whether the workspace can use webhooks.
@@ -339,7 +339,7 @@ pub enum PutResult {
     ExternalIdTaken,
 }
 
-/// The use of the error quota (contract, section 5).
+/// The use of the error quota.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct QuotaUse {
     /// The number of failures in the window.

@@ -1,5 +1,4 @@
-//! Puts dropped events back into the lanes of a disabled endpoint, so that its receiver gets an unbroken stream
-//! (contract, section 4).
+//! Puts dropped events back into the lanes of a disabled endpoint, so that its receiver gets an unbroken stream.
 //!
 //! Events are restored from the newest to the oldest, in steps. After each step, every lane therefore holds a stream without
 //! a gap, and what is still dropped is older. A restoration that is interrupted or reaches a limit needs no record: the

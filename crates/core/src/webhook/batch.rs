@@ -1,4 +1,4 @@
-//! Builds the body of a [batch](crate::attempts::batch) (contract, section 3, *Batches*).
+//! Builds the body of a [batch](crate::attempts::batch).
 
 use std::io::{self, Write as _};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Challenges: the receiver of a new URL confirms that it wants events (contract, section 3). Otherwise, anyone could have
+//! Challenges: the receiver of a new URL confirms that it wants events. Otherwise, anyone could have
 //! events sent to somebody else's server.
 //!
 //! The receiver gets a signed request with a random text, and returns that text. The answer must have nothing else, so a

@@ -1,4 +1,4 @@
-//! Builds the headers of a webhook request (contract, section 3).
+//! Builds the headers of a webhook request.
 //!
 //! All values are written to one buffer and split off from it, so twelve headers need only two allocations.
 

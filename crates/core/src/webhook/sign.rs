@@ -1,4 +1,4 @@
-//! Signs webhook requests, which lets receivers verify that a request comes from Recadero (contract, section 3).
+//! Signs webhook requests, which lets receivers verify that a request comes from Recadero.
 //!
 //! Each secret is used for two schemes:
 //!

@@ -1,4 +1,4 @@
-//! Finds the event that makes the store refuse a batch (contract, section 2, `store_error`).
+//! Finds the event that makes the store refuse a batch (the reason `store_error`).
 //!
 //! A rejected event is lost to its lane, and an event that is stored after a later one of its workspace breaks the
 //! order. Two things must therefore never happen: a store in trouble must not empty the queue into `recadero.rejected`,

@@ -13,7 +13,7 @@ use utoipa::openapi::{
     ResponseBuilder, Schema, Type,
 };
 
-/// The headers that a receiver needs. Section 3 of the contract has all of them.
+/// The headers that a receiver needs.
 const HEADERS: [(&str, &str); 5] = [
     ("webhook-id", "The id of the event or batch. That of an event stays the same when it is sent again."),
     ("webhook-timestamp", "When this attempt was made, in seconds since the Unix epoch."),
@@ -57,7 +57,7 @@ pub fn fixed() -> Paths {
     paths.path("batch of events", PathItem::new(HttpMethod::Post, batch_of_events())).build()
 }
 
-/// The request that asks a receiver whether it wants events (contract, section 3, *Verification of URLs*).
+/// The request that asks a receiver whether it wants events.
 fn verification() -> OperationBuilder {
     let text = |meaning: &str| ObjectBuilder::new().schema_type(Type::String).description(Some(meaning)).build();
     let schema = ["event_type", "event_id", "challenge"].into_iter().fold(ObjectBuilder::new(), |schema, field| {
@@ -74,7 +74,7 @@ fn verification() -> OperationBuilder {
     ))
 }
 
-/// What an endpoint with batches gets instead of single events (contract, section 3, *Batches*).
+/// What an endpoint with batches gets instead of single events.
 fn batch_of_events() -> OperationBuilder {
     let value = |of: SchemaType, meaning: &str| ObjectBuilder::new().schema_type(of).description(Some(meaning)).build();
     let fields = [

@@ -1,4 +1,4 @@
-//! Tells an outage of an endpoint from the trouble of one lane (contract, section 3, *Failing endpoints*).
+//! Tells an outage of an endpoint from the trouble of one lane.
 //!
 //! A status cannot: one event can time out, and a dead receiver can answer 500. So the other lanes are the evidence.
 //!
