@@ -1,6 +1,26 @@
 //! CPU-only benchmarks of the hot path, without I/O: `cargo bench --features testing --bench parts`.
 //!
 //! Divan prints the time per call. `-- sign` runs only the benchmarks with `sign` in their names. Bodies have 1 KiB.
+//!
+//! # Profile the whole service
+//!
+//! ```sh
+//! cargo install flamegraph         # once; needs perf
+//! CARGO_PROFILE_DIST_DEBUG=line-tables-only cargo build --profile dist --locked
+//! benches/run --events 500000 &    # and, while it drains the queue:
+//! perf record --freq 499 --call-graph dwarf,16384 --output serve.perf --pid "$(pgrep -n -f 'recadero serve')" -- sleep 5
+//! flamegraph --no-inline --perfdata serve.perf --output serve.svg
+//! ```
+//!
+//! The kernel takes a quarter of the time of `serve`, and no function more than 6 %. `benches/run --limit` compares
+//! with a bare forwarder, which has no order, storage, retries, signatures or log.
+//!
+//! # Profile Redis
+//!
+//! ```sh
+//! cargo test --features testing --test it -- --ignored --nocapture what_an_event_costs_redis
+//! benches/instructions target/replay --events 10000    # needs valgrind; shows changes below the noise of CPU times
+//! ```
 
 #![allow(clippy::unwrap_used)]
 

@@ -3,6 +3,8 @@
 //!
 //! The command uses the HTTP API, so a file is validated like any other request. Rejected: writing to the store, which
 //! would need access to Redis and the service's rules wherever the command runs.
+//!
+//! `apply` has the service check its file, because only the service knows the plans, event types and allowed networks.
 
 mod allow_recovery;
 mod check;

@@ -5,6 +5,13 @@
 //! payload of a source. Unless an entry says which of the two it describes, the sources decide.
 //!
 //! An error names the file, the event type and the reason.
+//!
+//! Without `from_source`, a type comes from a source if any source's mapping can produce it. A mapping can produce
+//! every type if it reads the type from the body, a header, a property or a segment of the routing key. In two cases,
+//! the sample shows that the type is published directly:
+//!
+//! - It is a valid event that already has `event_type` and `event_id`.
+//! - It does not match the schema until those two fields are added.
 
 use std::collections::BTreeSet;
 use std::fmt;

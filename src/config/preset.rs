@@ -2,6 +2,8 @@
 //!
 //! A preset is a table of values that stand in for unset options, before they are checked. No other code knows of it,
 //! so each of its parts is an option that can be set alone, and that wins.
+//!
+//! Rejected: a mode that the code asks for in many places. It would double what has to be tested.
 
 use clap::ArgMatches;
 use recadero_core::settings::policy::Limits;

@@ -13,6 +13,15 @@
 //!
 //! This adds inputs to the corpus: those that fail, reduced to the smallest size, and those with a new verdict.
 //!
+//! This tries AMQP frames, in memory and through RabbitMQ. `RECADERO_FUZZ_SEED` repeats a seed that failed there:
+//!
+//! ```sh
+//! RECADERO_FUZZ_SECONDS=600 cargo test --features testing --test fuzz --test it with_any_properties -- --nocapture
+//! ```
+//!
+//! The API has its own fuzzer, `a_fuzzer_finds_no_response_that_contradicts_the_document`. It sends 20 random requests
+//! for each operation, or `RECADERO_FUZZ_EXAMPLES`.
+//!
 //! Rejected: cargo-fuzz. Its instrumentation requires a nightly compiler. Its targets would be the same functions.
 
 // Tests may panic, and use real time.

@@ -1,4 +1,9 @@
 //! The archive with real processes. `tests/api/archive.rs` has its routes and pages.
+//!
+//! `tests/run --all archive` publishes a million events to 1,000 workspaces, on a folder and on SeaweedFS. Meanwhile,
+//! it kills the writer three times, and stops the storage for 15 s. The export must have each event and each attempt
+//! exactly once, and so must the API for a sample. That part also uses MinIO and Garage. All three servers come from
+//! conda-forge.
 
 mod commands;
 mod costs;

@@ -7,6 +7,15 @@
 //!
 //! Each test prints figures for `tests/tools/reliability`. By default the tests run in a short form.
 //! `RECADERO_FAULTS=full` makes them longer.
+//!
+//! Among the figures, *repeats* are attempts that were sent more than once. The *longest pause* is the longest time in
+//! which an endpoint received nothing, including the fault itself. A new test ends with `report`, which prints them.
+//!
+//! ```sh
+//! cargo test --features testing --test it faults:: -- --list   # each name states what the test checks
+//! tests/run faults::                                           # runs them
+//! tests/tools/reliability                                      # one at a time on an optimised build, with figures
+//! ```
 
 mod behind;
 mod borrowing;

@@ -1,4 +1,7 @@
 //! Other people's messages and settings keep their meaning: ids, bodies and types.
+//!
+//! The sources are those of the guide. CloudEvents, NestJS, Symfony and Celery publish with their own libraries. For
+//! Spring, MassTransit and Debezium, the tests write messages in the documented form.
 
 mod libraries;
 mod settings;

@@ -3,6 +3,17 @@
 //!
 //! During each attack, a client at another address uses the API, the console and the probes over new connections, and
 //! the events of another workspace are delivered.
+//!
+//! That workspace publishes 100 events per second. Every request must succeed, and every event must arrive without a
+//! failed attempt. This prints the 99th percentile of the events' latency, before and during each attack:
+//!
+//! ```sh
+//! TMPDIR=/dev/shm RECADERO_FAULTS=full tests/tools/reliability public_port:: tenant_attacks:: fairness::
+//! ```
+//!
+//! The servers' files are in memory, because RabbitMQ can take 20 to 50 ms to confirm on a virtual disk. Compare
+//! several runs: the percentile can more than double between them. Deliveries occasionally pause for 100 ms even
+//! without an attack, for an unknown reason.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;

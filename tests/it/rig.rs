@@ -4,6 +4,14 @@
 //!
 //! RabbitMQ takes seconds to start, so tests that do not harm it share a node. Each of them has its own virtual host.
 //!
+//! `tests/run --all` repeats some tests on Redis 8, Valkey 9 and RabbitMQ 4. Two variables select the servers for any
+//! test. `RECADERO_TEST_RABBITMQ` is the prefix of an installation of `rabbitmq-server`, and the other names Redis:
+//!
+//! ```sh
+//! micromamba create --prefix target/redis-8 --channel conda-forge redis-server=8    # or: valkey-server
+//! export RECADERO_TEST_REDIS_SERVER=$PWD/target/redis-8/bin/redis-server
+//! ```
+//!
 //! Rejected:
 //!
 //! - Containers: they need a daemon, and take longer to start than most tests to run.

@@ -1,6 +1,13 @@
 //! The deliberate bugs, as patches to the source. `tests/sim/find-bugs` applies all of them to a copy, builds it once, and
 //! runs the tests that need them. A patch takes effect only while `testing::with_bug` runs with its bug.
 //!
+//! Each patch replaces one expression, and `cargo test` checks that it still applies. Add a bug wherever a mistake
+//! would be costly:
+//!
+//! 1. Name it in `Bug`, in `crates/core/src/testing.rs`.
+//! 2. Add its patch here, and a line with any seed to `mutations.rs`.
+//! 3. Run `tests/sim/find-bugs NAME`, and put the seed that it prints into that line.
+//!
 //! Rejected: unified diffs. They stop applying when a neighbouring line changes.
 
 use std::collections::BTreeMap;

@@ -34,6 +34,9 @@
 //! ```
 //!
 //! With `RECADERO_SIM_PROFILE=Archive`, both use that profile. Record such a seed as `Archive:17`.
+//!
+//! The end of a range is excluded. A `--release` build simulates about 60 histories per second. A seed's scenario can
+//! change when the generator does, so add important scenarios as tests to `regressions.rs`.
 
 // Tests may panic.
 #![allow(clippy::unwrap_used)]

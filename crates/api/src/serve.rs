@@ -3,6 +3,15 @@
 //! It supports HTTP/1.1 only. An HTTP/2 connection carries many requests, so a limit on connections would limit
 //! nothing.
 //!
+//! These rules keep one client from harming the others:
+//!
+//! - No request waits to be admitted. A queue would need its own bound and shares, and clients can retry.
+//! - Four requests of a client run at once, on threads of lower priority than deliveries.
+//! - The API reads no body without a token. Bodies are copied out of hyper's read buffers, or a client could pin a
+//!   whole buffer with each byte that it sends.
+//! - Responses leave in chunks, because hyper would take a whole body that nobody reads.
+//! - tokio-io-timeout closes connections whose writes stall, which hyper does not.
+//!
 //! Rejected: `axum::serve`. It limits neither the number of connections nor the time that a client may take to send a
 //! request head or to read a response, and the API is open to the internet.
 

@@ -2,6 +2,12 @@
 //!
 //! A cursor has the position of a record, which is the same in the journal, in every file and to every process. A follower
 //! thus needs no state here. While all that it lacks is in the journal, the storage is not asked.
+//!
+//! The log is a view of the archive's files. Events and their recipients are sorted by position, and their states by
+//! sequence number, so one page needs only adjacent parts of a file. Two indexes lead to contacts and to failures. A
+//! file's name says whether its indexes are complete, and a file without them is scanned.
+//!
+//! Rejected: leases or acknowledgements for log readers. With a cursor, an abandoned reader costs nothing.
 
 mod deliveries;
 

@@ -3,6 +3,9 @@
 //! A store claims an archive by itself in two cases: the archive is empty and the store expects none, or its newest file
 //! is the one that the store's journal has written last. The store chooses the number first, so that processes agree on it
 //! without conditional writes to the storage.
+//!
+//! This identity is separate from those of the partitions, because a backup has the same partition identities as the
+//! original. Only the operator knows whether a copy is a restore or a drill, and says so with `adopt --archive`.
 
 use std::sync::Mutex;
 use std::time::Duration;

@@ -1,5 +1,8 @@
 //! Erasures and gaps. They are about the records of other files too, so a file with notes has a small second one beside it,
 //! with only those. Readers take that copy, and the file itself if the copy is missing or damaged.
+//!
+//! Losing an erasure would expose erased data. If both copies are damaged, reads hide everything that may have been
+//! erased, but merges do not delete it.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;

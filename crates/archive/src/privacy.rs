@@ -1,4 +1,11 @@
 //! What a workspace's erasures and retention leave of its entries. Readers and the cleaning of files share these rules.
+//!
+//! Erasing a contact adds a marker, and readers leave out what it covers until the files are rewritten. A marker covers
+//! only earlier records, so it can expire with its file. Rewriting files for each erasure would let one workspace cause
+//! gigabytes of work, so a weekly pass does it. Each partition has its own time of the week for that.
+//!
+//! A marker names its contact by a hash with a key of the workspace. That keeps workspaces apart, but the key is in the
+//! same file: only `RECADERO_ENCRYPT_PAYLOADS` stops someone with the bucket from trying ids.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;

@@ -1,4 +1,24 @@
 //! Answers the requests of the API and the console.
+//!
+//! # What a read costs
+//!
+//! A read makes a few requests for each file that it opens, whatever the file's size. A partition usually has a file
+//! per day, per hour of today and per minute of this hour: up to about 120 for 30 days. A process caches 32 MiB of what
+//! it has read, and also the small files that list erasures and gaps. Its memory depends on the number of open files
+//! and on how full their blocks are, and both have a limit.
+//!
+//! - A page of the event log opens the files of its events, the next few, and later files with resends or archive gaps.
+//!   It opens every later file if one of its events still waits, was delivered late, or was dropped before a resend.
+//! - `contains` opens each file of the period until the page is full, and reads all the workspace's payloads there.
+//! - A lookup in the log by id opens the files from the newest back to the event's, in growing groups. For an unknown
+//!   id, it opens all.
+//! - An endpoint's attempts or sequence open the newest 4 files, then 32, until the page is full. They open all files
+//!   if Redis has lost writes within the retention, or if the endpoint's id was restored.
+//! - A contact's events, and an endpoint's event by id, can open every file. `since` and `until` reduce that.
+//! - A dry run or a step of a replay can open every file of its period, and the later files that have the events'
+//!   states. Further steps find most of them in the cache.
+//!
+//! `tests/run --all archive::costs` counts requests and bytes.
 
 mod attempts;
 

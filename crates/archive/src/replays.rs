@@ -1,4 +1,6 @@
 //! Replays of the archive. Each step appends some events and records that in one operation, so a crash repeats none.
+//!
+//! The operation that appends the events also checks that no erasure has come since they were read.
 
 mod count;
 mod missed;

@@ -1,4 +1,19 @@
 //! Where the files are: a folder, or a bucket of S3.
+//!
+//! Requests to the storage depend on partitions and time, not on workspaces. A partition with an event per minute and a
+//! daily erasure makes about these, which `tests/run the_requests_of_a_day` counts:
+//!
+//! | requests | per day |
+//! |---|---|
+//! | files written: one per minute, hour and day | 1,465 |
+//! | files read by merges | 1,465 |
+//! | files deleted | 1,465 |
+//! | listings, one per ten minutes | 144 |
+//! | reads of `identity.json`; partitions that a process writes in the same second share one | 1,580 |
+//!
+//! A large file takes several requests, and a file with erasures or gaps comes with a small second file. A partition
+//! with more than 2 MiB of records per minute writes more files, and an idle one writes none. Erasures and memory
+//! pressure can make a partition write a file every ten seconds.
 
 mod connector;
 mod s3;

@@ -9,7 +9,11 @@
 //! A lone surrogate (`\ud83d` without its other half) is valid JSON. `JSON.stringify` writes it for a string that was
 //! cut inside an emoji. It does not stand for any character, so its escape is copied unchanged.
 //!
-//! Rejected alternatives: `docs/design.md#event-bodies`.
+//! Rejected:
+//!
+//! - A tree such as `serde_json::Value`. It allocates for each value, loses digits and hides duplicate keys. This
+//!   parser is fuzzed against `serde_json` instead.
+//! - Replacing a lone surrogate, which would change the data, and refusing it, which would lose the event.
 
 use std::borrow::Cow;
 use std::ops::Range;

@@ -4,7 +4,7 @@
 //! The bugs themselves are patches in `tests/sim/bugs.rs`. Only a copy of the source with these patches calls
 //! [`is_active`]. A bug is active on one thread while `with_bug` runs, so one build serves all bugs.
 //!
-//! Rejected: a mutation testing tool. See `docs/design.md#simulation`.
+//! Rejected: a mutation testing tool, which would need a build for each bug.
 
 /// The deliberate bugs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -6,7 +6,12 @@
 //! begin.
 //!
 //! Warm lanes never wait here, and neither does a workspace that has the process to itself.
-//! `docs/design.md#bursts` has the alternatives.
+//!
+//! While others are active, a workspace starts eight cold lanes at once, and then at least 250 per second, spread over
+//! up to 2 s. Retries, paced attempts and pre-leases are exempt.
+//!
+//! Rejected: threads of low priority, which would not protect Redis; and a rate for all lanes, which would limit large,
+//! healthy workspaces.
 
 use std::collections::{HashMap, HashSet};
 use std::mem;

@@ -9,6 +9,20 @@
 //!   between the rounds. The sweep hurries when memory gets short, and more so while more has to be freed than is known.
 //!
 //! What fails is [passed over](recadero_core::store::damage), and the next pass tries it again.
+//!
+//! # Why there is a schedule
+//!
+//! Only short-lived keys and the audit log expire by themselves. Checking all endpoints for the rest would take longer
+//! with every customer, so each partition has a schedule of visits. An idle endpoint costs nothing until its oldest log
+//! row expires.
+//!
+//! - Rows may stay 1 % longer than their limit, so that they can be deleted in groups.
+//! - The fast path schedules no visit, because that would cost every delivery a command. Maintenance samples the due
+//!   lanes instead, to find healthy lanes that have fallen behind.
+//! - Partitions are served in turn. A workspace with thousands of due endpoints delays only its own partition, by two
+//!   seconds per thousand.
+//! - The sweep speeds up if a partition has no schedule or the limits have changed, so neither case needs a migration.
+//!   It also speeds up to rebuild a damaged list of borrowers.
 
 mod walk;
 

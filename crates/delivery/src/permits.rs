@@ -1,7 +1,26 @@
 //! Permits for attempts: how many may be in progress, and for whom.
 //!
 //! The scheduler counts permits in [`Permits`], without a lock. It shares an [`AttemptSlot`] with each worker, and
-//! [`PoolPermits`] with the routers of its process. `docs/design.md#permits` explains the three pools.
+//! [`PoolPermits`] with the routers of its process.
+//!
+//! Thousands of endpoints can begin to hang at once. The permits are divided into three pools, so that such endpoints
+//! cannot take them all:
+//!
+//! | pool | permits by default | for |
+//! |---|---|---|
+//! | healthy | 768 | lanes whose last attempt did not fail |
+//! | suspect | 256 | lanes whose last attempt failed |
+//! | slow | 16,384 | attempts that have lasted 500 ms, or 50 ms if other lanes wait for their permit |
+//!
+//! For example, a receiver begins to hang. Its attempt starts with a healthy permit. A scan, which runs every 20 ms,
+//! soon exchanges that for a slow one. The retries start with suspect permits.
+//!
+//! While other workspaces wait, one workspace gets at most a quarter of the suspect and slow permits. An eighth of the
+//! healthy permits is reserved for workspaces with few attempts in progress. At most 128 lanes of a pool are claimed at
+//! once. If others wait, a worker returns its lane after 64 events or 250 ms.
+//!
+//! Rejected: the keyed semaphore that counts other shared resources. These permits move between pools, and nothing may
+//! block the scheduler.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,6 +2,9 @@
 //!
 //! A session ends with its subscription, because the next one has other delivery tags. It also handles rejected
 //! messages, so the router only deals with events.
+//!
+//! Rejected: starting the next append while an acknowledgement is being sent. It would save only the time of a write to
+//! a socket.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -4,7 +4,12 @@
 //! `dictionaries`, with text that events are likely to contain. Stored bodies need it for ever, so it is never changed or
 //! removed. A better one gets the next number, and a new format.
 //!
-//! Rejected: dictionaries in the store, or trained on events (`docs/design.md#compression`).
+//! Rejected:
+//!
+//! - Compressing several bodies together. They leave and are erased one by one.
+//! - Compressing old log rows together, which would hide them from erasure and searches. They are only packed.
+//! - A dictionary in the store, which a failover could lose.
+//! - A dictionary that is trained on customers' events, from which their data could not be erased.
 
 use std::cell::RefCell;
 use std::io;

@@ -6,7 +6,14 @@
 //!
 //! Scripts never see the plaintext. Values are encrypted and decrypted where this module's parent writes and reads them.
 //!
-//! Rejected: random data keys that are stored in Redis, wrapped by the key ring (`docs/design.md#encryption`).
+//! A derived key needs no lookup. A rotation rewrites only values that are unchanged since it read them, so it needs no
+//! lock.
+//!
+//! Rejected:
+//!
+//! - Random data keys in Redis, wrapped by the key ring. They would rotate faster, but a process that has cached a key
+//!   which a failover lost would write unreadable data.
+//! - Disk encryption alone. It does not protect backups, and does not stop someone who can query Redis.
 
 mod key;
 pub(crate) mod reencrypt;

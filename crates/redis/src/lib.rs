@@ -14,6 +14,51 @@
 //! - `membership::format` says which releases can use the data, and [`migrate`] brings it to the newest format.
 //! - `identity` notices that the data is lost, continues with other data, and keeps numbers unique
 //!   when a failover has lost the last writes.
+//!
+//! # What an event costs
+//!
+//! The number of commands does not grow with the data. An event for several endpoints is stored and routed once, and no
+//! script goes through a workspace's other endpoints or a lane's backlog. Lanes share calls. If one lane makes a call
+//! fail, the call's parts are repeated one by one.
+//!
+//! | step | round trips |
+//! |---|---|
+//! | append | 1 for up to 512 copies of events, or 128 lanes; 2 if other processes own some of their partitions |
+//! | read unknown routings | 1 before the append, without a script |
+//! | acknowledge to RabbitMQ | at most 1 per batch; small batches within 10 ms share one |
+//! | claim, commit | 1 each for up to 32 lanes; no claim after a pre-lease |
+//! | read the next events | none: they come with the reply to a commit, up to 16 of a lane |
+//! | drop the oldest events of a full backlog | none: that call follows the append without waiting for its reply |
+//!
+//! # Change the store
+//!
+//! 1. Change the operation's documentation in its trait, and the memory store. Add a test to `tests/it/store/contract`,
+//!    which runs on both stores.
+//! 2. Change the script in the folder of its subject. The `scripts.rs` beside it declares its arguments and its reply
+//!    for Rust and Lua.
+//! 3. Change keys, records and constants in `schema`, from which Rust and Lua get their code. A new binary record needs
+//!    a line in `RECORDS`, and a text record one in `FORMATS`.
+//! 4. Add a bug to `tests/it/store/differential/lua_bugs.rs`, and run `tests/run store`.
+//!
+//! Two releases share the data during an upgrade. What the previous one does with an addition decides whether the
+//! addition needs a new format:
+//!
+//! | addition | from format 4 on | the release of format 3 |
+//! |---|---|---|
+//! | a key or a hash field | keeps it | keeps it |
+//! | a JSON field, or one at the end of a stored binary record | keeps it | loses it at the next write |
+//! | a word at the end of an event's metadata, beginning with a letter | keeps it | skips the event |
+//! | a reason, an action or a channel | leaves out that row | fails to read the list |
+//!
+//! # Write a migration
+//!
+//! 1. Raise `FORMAT_NEWEST` in `crates/core/src/store/format.rs`, once per release.
+//! 2. Write the new data only if `store.format()` allows it, and keep reading the old. A request calls
+//!    `Service::require_format`. An option warns at the start and stays off. List the feature in
+//!    `docs/operations/upgrades.md`.
+//! 3. If old data can stay where it is, `migrate` already raises the number. Otherwise add a step to `Migration::run`,
+//!    as for format 1: bounded reads, writes through a `Writer`, and a comparison of counts before the number is set.
+//! 4. Add a dump of the previous release to `tests/releases`, and run `tests/tools/upgrade` against it.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

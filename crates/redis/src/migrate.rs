@@ -9,6 +9,14 @@
 //! the old format still applies. After a last look for old processes, that field is removed.
 //!
 //! Everything goes over one connection, which is not opened again. After a failover, the run fails and is repeated.
+//!
+//! Format 1 needs all processes stopped because its keys move to other slots of a Cluster, which no script can do
+//! atomically. A run might hang, and wake up after another has finished. So runs are numbered, and only the newest can
+//! write.
+//!
+//! An old process would skip events in the new format. A run looks for such processes among the deliverers, the
+//! registered processes and each primary's `CLIENT LIST`. If one has just stopped, the run waits up to ten seconds for
+//! its heartbeat to expire.
 
 mod comparison;
 mod convert;

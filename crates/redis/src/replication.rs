@@ -5,6 +5,16 @@
 //! when *every* recently connected replica has it (`WAIT`): any of them may be the one that is promoted. `replicas` has
 //! the rules for which those are. A primary without replicas costs no command per write.
 //!
+//! A primary that Sentinel has replaced accepts writes for ten more seconds. Appends and users' changes wait for the
+//! replicas. Claims and commits do not, so a failover can repeat deliveries. Three details make the wait safe:
+//!
+//! - `WAIT` covers only the writes of the same connection. So the intake has a connection of its own, and closes it at
+//!   the first error.
+//! - A Cluster's primary may hand over and come back during the wait, without the events. So the intake checks
+//!   afterwards that their ids are known.
+//! - Routers cache a workspace's routing by its version. If a failover lost version 8, a plain counter would give that
+//!   number to another change, and the cache would be wrong. So a version is at least the time of its change.
+//!
 //! Rejected: only following the Sentinels. They learn of a promotion up to a second after it happened.
 
 mod replicas;

@@ -21,6 +21,17 @@
 //! - Values that are JSON or encrypted. Their Rust types and `encryption` define them.
 //! - Texts that only one file in `lua/include` reads and writes: partial events, and the counted backlog of an inactive
 //!   endpoint.
+//!
+//! # Why a lane is a list and one packed record
+//!
+//! Delivered events are trimmed in groups, so a delivery only changes a counter. Redis walks through a list to reach a
+//! position, so a scan computes its position from the events' numbers, and reads many events for each walk. The
+//! alternatives cost more:
+//!
+//! - A Redis Stream allocates 4 KiB even for one event.
+//! - A hash field per property costs more than the rest of a commit.
+//! - An index of waiting events would slow every append.
+//! - Merging dropped events at each claim, instead of restoring them, would add a lookup to every delivery.
 
 mod calls;
 pub(super) mod constants;

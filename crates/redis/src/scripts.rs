@@ -18,7 +18,11 @@
 //! Redis identifies a script by the hash of its text, so two releases can use one Redis at the same time. An error of
 //! Redis names that hash and a line of the final text, which `recadero scripts` prints.
 //!
-//! Rejected: transactions, and a function library (`docs/design.md#one-script-per-operation`).
+//! Rejected:
+//!
+//! - Transactions. They need a second round trip to decide.
+//! - A function library. It saves about 25 µs per call, or 8 % of the instructions, but is shared state with its own
+//!   versions and permissions.
 
 pub(crate) mod arguments;
 mod assembly;

@@ -1,6 +1,8 @@
 //! The HTTP client: hyper-util's connection pool on top of this module's [`Connector`].
 //!
-//! Rejected: reqwest. See `docs/design.md#http-client`.
+//! It keeps no cookies, and takes no proxy from the environment.
+//!
+//! Rejected: reqwest. It cannot offer `h2` only as a fallback, or `CONNECT` to an address while TLS checks the name.
 
 use std::pin::Pin;
 use std::time::{Duration, Instant};

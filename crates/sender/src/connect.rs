@@ -1,9 +1,14 @@
 //! Opens connections for deliveries: a [`Route`] provides the TCP connection, and this module adds TLS.
 //!
-//! HTTP/1.1 is used wherever the receiver supports it, because each attempt then has a connection of its own
-//! (`docs/design.md#http-client`). Given a choice, most receivers pick HTTP/2, so TLS offers only
+//! HTTP/1.1 is used wherever the receiver supports it, because each attempt then has a connection of its own. Given a choice, most receivers pick HTTP/2, so TLS offers only
 //! `http/1.1`. A receiver that supports only HTTP/2 replies with the alert `no_application_protocol`. It is then
 //! offered `h2` on a new connection. No part of the request has been sent by then.
+//!
+//! HTTP/2 would need fewer connections. But many customers' endpoints share a host, and one stalled connection would
+//! affect them all.
+//!
+//! With TLS 1.3, a server refuses a client certificate only after the handshake. Connections record such an alert, to
+//! explain the failure.
 
 use std::error::Error;
 use std::pin::Pin;

@@ -8,7 +8,8 @@
 //! type is private. [`HeaderCase`] therefore has hyper parse one request at startup and copies its extensions to each
 //! request.
 //!
-//! Rejected: changing the names in the bytes of the connection. See `docs/design.md#http-client`.
+//! Rejected: changing the names in the bytes of the connection. Each request's headers would have to be found among
+//! those bytes.
 
 use std::convert::Infallible;
 use std::fmt::{Display, Write as _};

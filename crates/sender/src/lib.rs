@@ -5,8 +5,7 @@
 //!
 //! # Repeated requests
 //!
-//! A request is sent a second time only if its reused connection ended before a response began (`repeat.rs`,
-//! reasons in `docs/design.md#repeats-on-reused-connections`). The repeat uses a new connection and counts towards
+//! A request is sent a second time only if its reused connection ended before a response began (`repeat.rs`). The repeat uses a new connection and counts towards
 //! the same time limit, except that the wait on a silent connection does not count. The receiver may have read both
 //! requests, which at-least-once delivery allows.
 //!

@@ -2,6 +2,8 @@
 //!
 //! The HTTP client uses this instead of its own resolver and connects only to the addresses returned here. If a name
 //! has both public and forbidden addresses, the forbidden ones are left out.
+//!
+//! If no name server answers for a name, attempts to that name fail at once with `timeout` for the next 5 s.
 
 pub(super) mod lookup_permits;
 

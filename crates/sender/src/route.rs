@@ -1,8 +1,7 @@
 //! Opens TCP connections to an endpoint's host, directly or through an egress proxy.
 //!
 //! Host names are resolved here, and only addresses that the guard permits are dialled. hyper-util's connector, which
-//! opens the individual connections, cannot resolve names. No other address can therefore be reached
-//! (`docs/design.md#checked-addresses`).
+//! opens the individual connections, cannot resolve names. No other address can therefore be reached.
 
 use std::error::Error;
 use std::io;

@@ -3,7 +3,7 @@
 //! A span is created when its step has ended, and passed to the SDK's batch processor, which never blocks. If the
 //! collector is unavailable, spans are lost and nothing else is affected.
 //!
-//! Rejected: `tracing-opentelemetry`. See `docs/design.md#telemetry`.
+//! Rejected: `tracing-opentelemetry`. It would add a registry to the hot path, and random ids in place of derived ones.
 
 mod export;
 mod settings;

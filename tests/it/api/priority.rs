@@ -1,4 +1,4 @@
-//! Requests do not take CPU time from deliveries (docs/design.md#the-public-port).
+//! Requests do not take CPU time from deliveries.
 
 use std::fs;
 

@@ -2,6 +2,17 @@
 //! tests as root, in a network namespace of their own.
 //!
 //! Each runs with the defaults and with the preset. The delays are short, so that an outage outlasts retries and quota.
+//!
+//! The way to six workspaces' receivers breaks like this:
+//!
+//! - unbound loses its upstream while half of the names are in its cache.
+//! - The upstream of dnsmasq refuses all queries, with the same cache. This one runs only with the defaults.
+//! - squid denies every tunnel from the start.
+//! - nftables drops all packets, even those of open connections.
+//! - nftables drops the packets of one of two deliverers.
+//!
+//! In the first four, the process is killed in the middle. In all, each event must arrive once and in order, and no
+//! failure may be counted. `cargo test --test verdicts` counts wrong verdicts in seeded installations, on virtual time.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;

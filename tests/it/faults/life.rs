@@ -3,6 +3,16 @@
 //!
 //! Each life prints its steps. `RECADERO_LIFE=17` repeats a seed, `0..50` runs many, and `Fail,Restore` runs these steps:
 //! `RECADERO_LIFE=17 tests/run --all life`. A new feature adds a [`Step`], and what it promises to the [`oracle`].
+//!
+//! `tests/run --all life` runs fifty seeds, each with two processes, three customers and seven steps of an operator.
+//! Each run ends with the checks of `tests/story`. Throughout, these rules must hold:
+//!
+//! - Each event arrives in order, or is lost in a way that `docs/operations/lost-events.md` lists.
+//! - No sequence number is used for two events.
+//! - Erased data stays erased.
+//! - A log is complete unless it says otherwise. A program that follows the event log gets each event, or is told of a
+//!   gap.
+//! - Work continues without any further step by the operator.
 
 mod archive;
 #[path = "../../story/checks.rs"]

@@ -2,6 +2,13 @@
 //!
 //! 500 events per second arrive, of which those of `w0` wait for a disabled endpoint. A process without other roles
 //! creates, changes and deletes endpoints.
+//!
+//! The long form of each test makes 20 failovers. `CLUSTER FAILOVER` is also tested with `FORCE` and `TAKEOVER`. It is
+//! repeated while the primaries refuse to vote, and each try pauses writes. The pause can therefore be much longer than
+//! with Sentinel: requests can get 503, and events can repeat.
+//!
+//! The test with a backlog has four lanes that never run empty: 1,000 events wait, 200 per second are added, and the
+//! receiver takes 20 ms.
 
 use std::cell::RefCell;
 use std::time::Duration;

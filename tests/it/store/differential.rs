@@ -8,6 +8,13 @@
 //!
 //! What the trait does not define is not compared: the order of equal elements and of ready lanes, and the number of
 //! steps in a round of maintenance.
+//!
+//! A profile selects the features of a run, and `profile.rs` says which one a seed has by default. For a longer run:
+//!
+//! ```sh
+//! export RECADERO_DIFF_PROFILE=Archive RECADERO_DIFF_SEED=7027 RECADERO_DIFF_OPS=50000
+//! cargo test --profile long-tests --features testing --test it the_memory_store_and_the_redis_store_agree
+//! ```
 
 mod apply;
 mod batches;

@@ -6,7 +6,10 @@
 //! - Removing a key revokes all tokens that it signed.
 //! - Increasing the token generation of a workspace revokes the workspace's tokens (`token_generations`).
 //!
-//! Rejected: JSON Web Tokens. See `docs/design.md#tokens-and-sessions`.
+//! Because a token needs no record, publishing works without Redis. A staff token does have a record, so that it can be
+//! revoked individually.
+//!
+//! Rejected: JSON Web Tokens. They would let the bearer choose the verification, and only Recadero reads the fields.
 
 use std::fmt;
 use std::sync::Arc;

@@ -7,7 +7,7 @@
 //! - Only cookies with a valid signature are looked up, so forged ones never reach the store.
 //! - The store contains nothing that could be used to sign in.
 //!
-//! `docs/design.md#tokens-and-sessions` explains the design. Rejected:
+//! Rejected:
 //!
 //! - A cookie without a record, because a copy of it would outlive the sign-out.
 //! - A new record for each sign-in, because anyone with a token could fill the store. Instead, each workspace has

@@ -3,6 +3,19 @@
 //! An attempt passes [stages](Stage) before the receiver has the request. A failure there only raises a suspicion. It is
 //! decided by *controls*: lookups or connections, without a request, to [witnesses].
 //!
+//! The failed attempt waits for the controls, because a counted failure cannot be taken back. Each process decides for
+//! itself, since one node can be cut off alone.
+//!
+//! A resolver that has lost its upstream still answers from its cache, and the names that worked lately are the cached
+//! ones. So a control also asks for a random type of record. A random subdomain would do the same, but looks like an
+//! attack, and resolvers with a list of allowed names refuse it. It is used only if the resolver refuses the type.
+//!
+//! Rejected: a majority vote of the controls. Abandoned receivers never come back, so they can outvote the working ones
+//! for ever.
+//!
+//! Rejected: pausing all deliveries. A wrong verdict would then cost everybody, while a postponed attempt costs only an
+//! endpoint that cannot be reached anyway.
+//!
 //! Rejected: the share of attempts that fail. One customer can produce any number of failures, and a quiet installation
 //! has too few attempts.
 

@@ -13,7 +13,8 @@
 //!   skew shifts the moment at which a process switches secrets.
 //! - [`Secrets::finish`] does not depend on any clock. It takes effect with the configuration that contains it.
 //!
-//! Rejected alternatives: `docs/design.md#secret-rotation`.
+//! Rejected: making `X-Webhook-Signature` with the newest secret, and removing a secret early. Both would break
+//! receivers that have not switched yet.
 
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@
 //! - A step that is repeated, even by another replica, produces the same span.
 //! - The `traceparent` header of an attempt can be reconstructed instead of stored.
 //!
-//! Rejected: random ids. See `docs/design.md#telemetry`.
+//! Rejected: random ids, which have neither advantage.
 
 use std::fmt;
 use std::time::Duration;

@@ -1,4 +1,11 @@
 //! A cache that is bounded by the memory of its entries, which may differ a thousandfold.
+//!
+//! A router keeps 64 MiB of routings per queue, which covers about 60,000 workspaces. A deliverer keeps 128 MiB of
+//! endpoints' configurations. A miss costs an extra read from the store. Each call to the store names the version that
+//! it has, so an outdated entry is replaced, never used.
+//!
+//! Rejected: a bound on the number of entries. It would be too low for many small customers, or too high for a few with
+//! long conditions.
 
 use std::hash::Hash;
 

@@ -7,6 +7,9 @@
 //! A claim that was made before an outage can reach the store after it. A claim therefore includes a time on the store's
 //! clock, and takes over only a lease that had ended by then.
 //!
+//! The wait lasts seven seconds. A poll reads only the first 256 due lanes of a partition. If all of these wait for a
+//! takeover, the lanes behind them wait too.
+//!
 //! Rejected: a pause of all claims. It delays lanes without a lease too, so it has to be short and cannot apply at
 //! startup.
 

@@ -4,6 +4,10 @@
 //! option and knows the memory limit. The store records that with the endpoint. All processes then apply the larger limits to
 //! it, whatever their own options and readings, until it is found within the plain limits again.
 //!
+//! Few endpoints borrow, so each deliverer measures them itself instead of sharing estimates. Above 90 % of the memory,
+//! one check is enough to evict. Each round of evictions takes events from several endpoints, because a shared body is
+//! freed only when no endpoint needs it.
+//!
 //! Rejected: a limit that follows the free memory. One wrong reading would delete days of events.
 
 use std::collections::BTreeMap;

@@ -1,6 +1,10 @@
 //! The time that backlogs get to drain after Recadero itself has delayed deliveries.
 //!
 //! Until it ends, no enabled endpoint loses an event to memory pressure. If the store fills up, the intake waits.
+//!
+//! The drain time is one deadline for the whole store, which deliverers tell each other. A deadline for each endpoint
+//! would need a write whenever a lane is claimed late. Waiting for a permit does not count as our delay, because
+//! hanging receivers could then suspend evictions for good.
 
 /// Each delay adds this many times its length. That suffices for an endpoint that usually works at 80 % of its speed.
 const DRAIN_FACTOR: u64 = 4;

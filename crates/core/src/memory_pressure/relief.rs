@@ -1,4 +1,11 @@
 //! How much a node has to give up, and who loses it.
+//!
+//! To choose who loses data, deliverers must know who has most. Exact counters would add work to every append and
+//! commit, so deliverers share estimates, which lag behind. An eviction cannot be undone, so two checks in a row must
+//! call for it. Both must use estimates that were made after memory became short.
+//!
+//! History is cut by halving the number of rows in the largest logs. A cut counts rows, so what remains of a log does
+//! not depend on how a store counts bytes.
 
 use std::collections::BTreeMap;
 

@@ -1,3 +1,6 @@
+//! In a rejected message, the properties `user_id` and `expiration` become headers, because RabbitMQ would otherwise
+//! refuse or delete the message.
+//!
 //! Rejected messages: messages that can never be delivered, and how they are published again after a fix.
 //!
 //! The queue [`REJECTED`] is the only place where they are stored.

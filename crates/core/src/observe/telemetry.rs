@@ -1,7 +1,7 @@
 //! Telemetry events. Everything that is worth observing is a [`TelemetryEvent`], and sinks turn it into log lines,
 //! metrics and health. The log and the metrics therefore always agree.
 //!
-//! Rejected: log macros and counters side by side. See `docs/design.md#telemetry`.
+//! Rejected: log macros and counters side by side, which could diverge.
 
 use std::sync::Arc;
 use std::time::Duration;

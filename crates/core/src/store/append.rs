@@ -1,4 +1,9 @@
 //! Appends events to lanes.
+//!
+//! A publisher may use a known id for another event by mistake. To notice that without keeping events, the store
+//! remembers each id with four bytes of a digest of its content. The second event is not delivered, because receivers
+//! recognise events by their id too. By default it is not kept either: many publishers repeat an event with a new
+//! timestamp, and would fill `recadero.rejected`.
 
 mod pre_leases;
 

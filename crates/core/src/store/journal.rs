@@ -5,6 +5,12 @@
 //! large is cut, which leaves a [`Gap`].
 //!
 //! [Erasures](super::ErasureStore::mark_erased) wait beside the journal, because no cut may lose one.
+//!
+//! The journal has its own copy of each body, which causes about a quarter of the instructions that the archive costs
+//! Redis.
+//!
+//! Rejected: a reference to the lane's copy. Delivered events would have to stay in Redis until they are archived, and
+//! trimming a full journal would have to release each body.
 
 mod cuts;
 mod link;

@@ -1,4 +1,12 @@
 //! Leases lanes to workers, and records the outcomes of their attempts.
+//!
+//! An attempt must end before anyone else can claim its lane. So a lease lasts `RECADERO_TIMEOUT` plus ten seconds, and
+//! an attempt starts at most four seconds after its lease was *requested*. That leaves six seconds for what the timeout
+//! does not cover: up to four to fetch an OAuth token, and about one to notice that a reused connection is dead. A
+//! second token, after a 401, is fetched within the timeout.
+//!
+//! Renewing a lease is much of a commit's cost, so a busy lane renews it at most every two seconds. An endpoint with
+//! its own timeout pays for one extra renewal before each attempt.
 
 mod commit;
 mod follower;

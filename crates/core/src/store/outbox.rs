@@ -1,8 +1,7 @@
 //! The outbox: notices that have to be sent.
 //!
 //! A notice is recorded in the same atomic step as its cause, once for each channel. It leaves the outbox only after
-//! its result was recorded, so it is sent at least once, always with the same id
-//! (docs/design.md#notices).
+//! its result was recorded, so it is sent at least once, always with the same id.
 //!
 //! | notice | id | due |
 //! |---|---|---|

@@ -8,8 +8,8 @@
 //! - the addresses of a host name when it is resolved ([`Guard::check_ip`]), so the address that is checked is the one
 //!   that is dialled
 //!
-//! Rejected: checking the host name first and letting the HTTP client resolve it again. See
-//! `docs/design.md#checked-addresses`.
+//! Rejected: checking the host name first and letting the HTTP client resolve it again. The name's owner could answer
+//! the check with a public address, and the second lookup with a private one.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};

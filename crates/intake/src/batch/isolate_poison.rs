@@ -28,7 +28,7 @@
 //! the event can wait in the queue for any length of time.
 //!
 //! Rejected: a synthetic control event. It has no lane, so it would be stored even if every event with a lane is
-//! refused. The whole queue would be rejected. See `docs/design.md#quarantine`.
+//! refused. The whole queue would be rejected.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,13 @@
-//! Divides an event for many lanes into parts, so events of other workspaces can be appended in between
-//! (`docs/design.md#bursts`).
+//! Divides an event for many lanes into parts, so events of other workspaces can be appended in between.
 //!
 //! Parts follow the order of the endpoints' ids, which stays the same when endpoints are created or deleted. Only the store
 //! knows for certain which parts it has. If the router is wrong, the store ignores the part and says where to continue.
+//!
+//! An event for more than 128 lanes has parts of 64. After a crash, no lane may get it twice, so the store remembers
+//! the last endpoint to which it was appended. If the event is rejected halfway, the remaining endpoints get it when an
+//! operator runs `recadero rejected replay`.
+//!
+//! Rejected: remembering an id for each part. A new endpoint changes which lanes belong to which part.
 
 use recadero_core::events::event::Event;
 use recadero_core::ids::{EndpointId, LaneId};

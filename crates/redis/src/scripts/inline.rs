@@ -14,6 +14,15 @@
 //!
 //! A stored record can be shorter than today's, so it passes through `whole_<name>(packed)` first. A wrong name panics, which a
 //! test rules out.
+//!
+//! These calls serve the *fast path*. Lua builds a script's functions and tables anew for each call, which can cost
+//! more than its commands. So the three scripts that run for each event begin with code for a healthy lane of an
+//! enabled endpoint, which touches only single fields. The general code can handle the same claims and commits, and a
+//! test checks that both paths store the same bytes.
+//!
+//! Rejected: a further commit script for a single lane, without any function. It is cheaper for one busy lane, but
+//! repeats the rules of the log, the statistics and the journal. Redis is far from its limit with that load, and under
+//! load, lanes share their calls.
 
 use std::collections::BTreeSet;
 

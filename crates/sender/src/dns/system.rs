@@ -4,8 +4,10 @@
 //! both files take effect while the process runs, because a machine's name servers change with its network.
 //! `nsswitch.conf` is not supported, so names from multicast DNS or a directory do not resolve.
 //!
-//! Rejected: the system's resolver (`getaddrinfo`). See `docs/design.md#checked-addresses`. It is used only
-//! on machines without a usable `resolv.conf`.
+//! The resolver is hickory-resolver, without DNSSEC or encrypted DNS.
+//!
+//! Rejected: the system's resolver (`getaddrinfo`). It occupies a thread for longer than an attempt, so a few hundred
+//! dead names would delay every lookup. It is used only on machines without a usable `resolv.conf`.
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};

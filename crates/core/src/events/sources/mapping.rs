@@ -2,6 +2,13 @@
 //!
 //! The checks are those of [`event`](crate::events::event), and the detail of a rejection says where the value
 //! was looked for. The payload is copied from the body as it was published: receivers already know these bytes.
+//!
+//! The type is first renamed as `types` says. Then the type, the workspace, the id and the payload are checked, in this
+//! order. The payload can be encoded in a string, as JSON or in base64, and so can an object or array that contains it.
+//! Pointers then read the decoded content.
+//!
+//! The parts of an id with several places are joined by `:`. If the result is not a valid id, or if a part after the
+//! first contains a `:`, the id is `id_` followed by 32 hexadecimal digits of a digest of the parts.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -1,5 +1,22 @@
 //! Pre-leases: leases that an append takes, which saves a claim for each idle lane
 //! (docs/design.md#pre-leases).
+//!
+//! The router first reserves permits for them. It reserves none:
+//!
+//! - while other lanes wait for a permit, because new ones would overtake them
+//! - for partitions that another process delivers
+//! - for an append with more than 256 lanes of one workspace, whose starts have to be spread out
+//!
+//! If an append gets no reply, it may have leased lanes that nobody will serve. The router releases them at once, and
+//! again later, because Redis may run the call late. The repeated append does not take these leases over, so the router
+//! need not tell the leases of the two calls apart.
+//!
+//! Rejected:
+//!
+//! - Pre-leases in the partitions of other processes. A queue has one active router, so its process would deliver
+//!   nearly everything.
+//! - A router that waits for permits. Slow receivers would hold up the intake of all workspaces, and a short wait saves
+//!   no more than smaller appends do.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,10 @@
 //! Runs the test cases of EventBridge's implementations. They are not ours to distribute, so they come from a file.
+//!
+//! To compare with the cases of event-ruler, LocalStack or moto:
+//!
+//! ```sh
+//! RECADERO_TEST_PATTERN_CASES=cases.json cargo test --package recadero-core -- --ignored public_cases
+//! ```
 
 use serde::Deserialize;
 use serde_json::Value;
