@@ -5,7 +5,7 @@
 #   @schema {...}    constraints for values.schema.json; the type follows from the default
 #   @perRole         a role can override the value: roles.deliverer.nodeSelector
 #
-# After you change this file, run helm/values-table. It writes the README's table and values.schema.json.
+# After you change this file, run helm/values-table. It writes values.schema.json.
 
 # Container image. Build it with deploy/Dockerfile.
 image:
@@ -100,6 +100,7 @@ roles:
 # lists. See docs/reference/configuration.md.
 config:
   # `general` changes the defaults for a platform with its own event types and no plans. Values that you set win.
+  # After an upgrade from a chart without presets, the preset overrides each reused value that equals that chart's default.
   # @schema {enum: ["", general]}
   preset: ""
   # URL of RabbitMQ, or comma-separated URLs of its nodes, without user and password. With them, use `secrets`.

@@ -1,4 +1,4 @@
-//! The numbers in `docs/reference/limits.md` are those of the service: each is accepted, and the next one is refused.
+//! The limits of requests, including those in `docs/reference/limits.md`: each is accepted, and the next number is refused.
 
 use serde_json::{Map, Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -6,8 +6,37 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use crate::rig::recadero::ADMIN_TOKEN;
 use crate::service::Service;
 
-/// The number in the cell behind this one.
+/// The limits that the page leaves out.
+const OTHER_LIMITS: &[(&str, usize)] = &[
+    ("request head", 65_536),
+    ("request headers", 100),
+    ("endpoints in one `check`", 100),
+    ("`plan`", 64),
+    ("`name`", 200),
+    ("`notify`", 20),
+    ("`log_days`", 3_650),
+    ("`name` of a token", 60),
+    ("`ttl_seconds`", 31_536_000),
+    ("`description`", 500),
+    ("name of a header", 128),
+    ("value of a header", 4_096),
+    ("levels of a pattern", 10),
+    ("text in `auth`", 500),
+    ("`auth.params`", 10),
+    ("`rate.events`", 100_000),
+    ("`rate.per_seconds`", 3_600),
+    ("`rate.burst`", 10_000),
+    ("`external_id`", 256),
+    ("an imported secret", 1_024),
+    ("`older_secrets`", 6),
+    ("`overlap_hours`", 72),
+];
+
+/// The limit in [`OTHER_LIMITS`], or else the number in the page's cell behind this one.
 fn limit(what: &str) -> usize {
+    if let Some((_, limit)) = OTHER_LIMITS.iter().find(|(name, _)| *name == what) {
+        return *limit;
+    }
     let page = include_str!("../../docs/reference/limits.md");
     let cell = page.split_once(&format!("| {what} | ")).unwrap_or_else(|| panic!("{what}")).1;
     cell.split([' ', ';']).next().unwrap().replace(',', "").parse().unwrap()

@@ -341,13 +341,9 @@ def network(version, address, bits):
 
 
 class Table(unittest.TestCase):
-    def test_the_readme_is_up_to_date(self):
+    def test_the_schema_is_up_to_date(self):
         done = subprocess.run([sys.executable, TOP / "helm/values-table", "--check"], capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stderr)
-
-    def test_the_readme_names_every_top_level_value(self):
-        listed = read(f"{CHART}/README.md").split("<!-- values -->")[1]
-        self.assertLessEqual(set(load(f"{CHART}/values.yaml")), set(re.findall(r"`(\w+)`", listed)))
 
     def test_every_value_is_described(self):
         self.assertEqual(undescribed(read(f"{CHART}/values.yaml")), [])

@@ -7,6 +7,10 @@
 //! - An entry that the store does not accept is written to the process's log, and the request succeeds: the change has
 //!   happened.
 //!
+//! Publishing leaves no entry, and neither does a request that is refused or changes nothing. Listing or searching
+//! payloads in the event log leaves a `payload_read` entry without the event or the search term. A process writes one
+//! such entry per token name in ten minutes.
+//!
 //! Rejected: an entry in the same step as each change. Every operation of the store would have to know who asks.
 
 use std::sync::{Arc, Mutex, PoisonError};

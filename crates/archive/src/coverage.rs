@@ -6,6 +6,16 @@
 //!
 //! A file that begins with the first position of a millisecond names no predecessor. That holds for the first file of a
 //! partition, and for the files of releases up to 0.3.0.
+//!
+//! Readers report a hole as a gap. A request for an event that may be in it gets 503, or 404 once the operator has
+//! accepted the loss. If the newest files are missing, the cursor of a client that follows the log stays until the
+//! partition's next file is written.
+//!
+//! A missing file may hold erasures. So if a workspace has erased anything since the hole began, its earlier records
+//! are hidden until the file is restored or its loss is accepted. If the store has lost writes since then, that holds
+//! for the whole partition.
+//!
+//! A longer retention brings no file back. The time up to the newest record that has expired is reported as a gap.
 
 use std::ops::Range;
 

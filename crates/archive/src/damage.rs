@@ -1,6 +1,10 @@
 //! The files that cannot be decoded, because they are damaged or need a key that this process lacks.
 //!
 //! Readers pass over them and say so. Merges leave them where they are, so that an operator can put a copy in their place.
+//!
+//! If a damaged file may hold erasures of a workspace, that workspace's earlier records are hidden. Deleting the file
+//! exposes nothing if its name lacks the flag `n`, or if the other file of its `.rca` and `.rcn` pair is intact.
+//! Otherwise the erasures of its period must be repeated first.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

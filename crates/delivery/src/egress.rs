@@ -3,6 +3,17 @@
 //!
 //! A failure waits for its verdict, so that even the first one of an outage is not counted. Only lanes that have
 //! failed are held back: whoever can be reached is served.
+//!
+//! An outage also affects other requests:
+//!
+//! - Requests for OAuth tokens and the tries of automatic recovery are postponed too.
+//! - A request that gets no response on an open connection can still be counted. If the proxy went down and ended its
+//!   tunnel, it is postponed, and the receiver may get the event twice.
+//! - Notices to URLs are retried after 5 s. That wait does not count towards the day after which they are given up.
+//! - Test events and challenges get 503 `overloaded`. A new endpoint that needs a challenge is created unverified.
+//!
+//! A URL that the options forbid fails with `blocked`, and is never postponed. In DNS logs, controls appear as queries
+//! for an unassigned record type or a random subdomain, which no cache can answer.
 
 mod judge;
 pub(crate) mod postponed;

@@ -138,8 +138,8 @@ async fn the_queries_of_the_guide_work_on_an_export() {
     let (it, ..) = with_history(&[]).await;
     let export: String = it.export(&[]).await.iter().map(|line| format!("{line}\n")).collect();
     std::fs::write(it.folder.path().join("history.ndjson"), export).unwrap();
-    let guide = manual("guides/history.md");
-    let queries = guide.split("```sql\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+    let examples = manual("examples/history.sql");
+    let queries = examples.split("\n\n");
     let program = "import duckdb, json, sys\n\
                    print(json.dumps([duckdb.execute(query).fetchall() for query in sys.argv[1:]][1:], default=str))";
     let output =

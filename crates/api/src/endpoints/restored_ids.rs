@@ -1,6 +1,9 @@
 //! Gives a new endpoint the id that it had before the store lost its data, and with that its history in the archive.
 //!
 //! Deliverers cache by the id, so this is only possible while they wait for the data, and an id is never in two workspaces.
+//!
+//! Attempts from before the loss cannot be attributed to a contact. The filter `contact_id` does not find them, and
+//! erasing any contact of the workspace removes the responses from all of them.
 
 use std::collections::HashMap;
 use std::time::Duration;

@@ -2,6 +2,11 @@
 //!
 //! A request takes a limited number of steps and a limited time, and its response says where the next one continues.
 //! Rejected: a task in the background, because the store would have to remember the contact until it ends.
+//!
+//! The JSON numbers `42`, `42.0` and `4.2e1` all mean the contact `42`, and so does the text `"42"`. The text `"42.0"`
+//! is another contact. A URL does not distinguish a number from a text, so `42.0` in the path erases both.
+//!
+//! The receipt does not count archived data, and a repeated request counts nothing twice.
 
 use std::sync::Arc;
 use std::time::Duration;

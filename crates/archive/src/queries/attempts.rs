@@ -1,5 +1,9 @@
 //! Lists the attempts of an endpoint. An event's id or an index leads to its rows, however far apart they are. Files without
 //! indexes are read row by row.
+//!
+//! Times, contacts and filters that exclude ordinary deliveries, such as `outcome=failed`, also find their rows
+//! directly. Other filters examine each attempt. After the store has lost writes, two attempts can have the same
+//! position. Both are returned on one page, even beyond its limit.
 
 use recadero_core::ids::EndpointId;
 use recadero_core::store::archive::{ArchivedAttempts, AttemptIndex, AttemptQuery};

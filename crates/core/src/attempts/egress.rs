@@ -10,6 +10,26 @@
 //! ones. So a control also asks for a random type of record. A random subdomain would do the same, but looks like an
 //! attack, and resolvers with a list of allowed names refuse it. It is used only if the resolver refuses the type.
 //!
+//! The failure is the receiver's if two hosts pass, or if fewer than three fail. Otherwise it is ours, and the attempt
+//! is postponed without using a retry or the quota. All hosts of one workspace count as one, and so does a host that
+//! several share. Only comparable hosts count: a private address says nothing about public ones, and another port
+//! usually nothing about port 443.
+//!
+//! Some cases cannot be decided:
+//!
+//! - Our outage counts against the receivers if it hits fewer than three known hosts, spares two, or ends before the
+//!   controls.
+//! - If it spares one host, or blocks only port 443, attempts are postponed for 24 hours and counted after that.
+//! - If our network loses connections at random, some failures are counted and others postponed.
+//! - Three dead receivers look like our outage if at most one comparable host works. A customer with three workspaces
+//!   can fake an outage in that way, or with a dozen hosts that keep failing and recovering. That raises an alert, and
+//!   postpones only attempts that would fail anyway.
+//!
+//! Two outages need no witnesses, and no customer can fake them. The proxy is down if it accepts no connection within 2
+//! s, closes it before a request, or answers 407, unless it always does so for one destination only. The name servers
+//! are down if they answer no query for 2 s. With `RECADERO_EGRESS_CONTROLS=false`, only these two are recognised, and
+//! every 407 counts.
+//!
 //! Rejected: a majority vote of the controls. Abandoned receivers never come back, so they can outvote the working ones
 //! for ever.
 //!

@@ -5,6 +5,12 @@
 //! - **Ahead.** Everything then looks old. Maintenance compares the store's clock with its own monotonic one
 //!   ([`ClockWatch`]), and suspends expiry after a jump. The end of the suspension is stored with the partition.
 //!
+//! A step is a change of more than a minute. After a step back, no endpoint exceeds its rate, earlier failures stop
+//! counting towards the quota, and earlier events and logs expire later by the size of the step.
+//!
+//! Each jump ahead suspends expiry for an hour, but only if a deliverer is running. Retries and leases still end early,
+//! so each lane may repeat one request. Event ids and the oldest audit entries are forgotten early.
+//!
 //! Rejected: a check in the heartbeat, because maintenance could expire events before the next one. Also rejected: a
 //! corrected time for all scripts, which would cost every append and commit, and which older releases would not use.
 

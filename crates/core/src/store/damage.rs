@@ -2,6 +2,19 @@
 //!
 //! A part is *damaged* if the store refuses it, for example because a key has the wrong type or a record cannot be read.
 //! It is *unreachable* if its node of a Cluster is down. Either is reported, and the result says that it is incomplete.
+//!
+//! - The log names each damaged part once a minute, and `recadero_store_passed_over_total` counts each time it is
+//!   skipped.
+//! - Gauges leave the part out, and `recadero_gauges_incomplete` is 1. The process stays ready.
+//! - The backlog limits still bound a damaged endpoint, and its borrowed memory is still evicted.
+//! - While a dropped list is damaged, events that would enter it are lost.
+//! - Notices about a damaged endpoint can fail until the repair.
+//!
+//! The operator deletes the key, replaces the endpoint, or restores a whole backup. Gauges may keep counting what was
+//! deleted by hand.
+//!
+//! Rejected: copying single keys from a backup. Endpoints share the bodies of events, so restored entries would delete
+//! bodies that others still need. An endpoint's restored counters and sequence numbers would not match its lanes.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -1,4 +1,11 @@
 //! Erases the data of a contact.
+//!
+//! - Waiting events lose their payload, but keep their place and number. They are skipped with the reason `erased`.
+//! - An attempt in progress ends normally. It is not retried, and its row is erased too.
+//! - Rows of the attempts log lose the response, the detail and the contact's hash.
+//! - A response to a batch can quote any member, so it is erased if the batch had an event of the contact. The log does
+//!   not record the members of a batch that failed or was split, so the responses to all such batches of the workspace
+//!   are erased.
 
 use std::ops::{Add, AddAssign};
 

@@ -9,6 +9,13 @@
 //! The journal has its own copy of each body, which causes about a quarter of the instructions that the archive costs
 //! Redis.
 //!
+//! A cut takes the oldest records of the largest workspaces. If no workspace has an eighth of the records, it takes
+//! those of all.
+//!
+//! The archive counts as off once all processes that have its URL have been down for ten seconds. Erasures then wait
+//! without a time limit, and delete their workspace's records from the journal, which leaves a gap. A change of a
+//! workspace's retention waits like an erasure, and has the same limit.
+//!
 //! Rejected: a reference to the lane's copy. Delivered events would have to stay in Redis until they are archived, and
 //! trimming a full journal would have to release each body.
 

@@ -1,4 +1,14 @@
 //! Operations that go through a backlog. A store may pace them, so each has a time limit and says how far it has come.
+//!
+//! When a request runs out of time:
+//!
+//! - Looking up an event gets 503 `timed_out` and never 404. If the log knows the event, it is returned with
+//!   `incomplete`.
+//! - Enabling with `after` gets 503 `timed_out`, and changes nothing.
+//! - An erasure gets 202 with a cursor. A discard gets 202, and continues.
+//!
+//! With an archive, a lookup needs a scan only if the archive lacks a period in which waiting events arrived. Enabling
+//! with `after` always scans, because it needs the oldest waiting event with that id.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Egress outages on virtual time (`docs/reference/egress-outages.md`): a receiver that works is reached, and a dead one is
+//! Egress outages on virtual time (`recadero_core::attempts::egress`): a receiver that works is reached, and a dead one is
 //! disabled.
 
 mod installation;

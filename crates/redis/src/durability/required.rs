@@ -3,6 +3,13 @@
 //! An operator can change their settings, and another kind of server can take over. So each appender asks when it
 //! begins, and again every few seconds. The trial of `WAITAOF` takes up to two seconds, so its result is kept while the same
 //! server processes have the same `appendfsync`.
+//!
+//! - `disk` uses `WAITAOF 1 0`. With `appendfsync everysec`, some servers, such as Valkey 9.1, confirm before the
+//!   fsync. The trial detects that, and appends then wait longer.
+//! - `replica` uses `WAITAOF 0 1` if the primary supports it, has `appendonly yes`, and does not have `appendfsync no`.
+//!   Otherwise it uses `WAIT 1`, until the process restarts. Changes through the API wait as with `auto`.
+//!
+//! If the server cannot provide the durability, `serve` exits with status 2. If only a replica is missing, it warns.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;

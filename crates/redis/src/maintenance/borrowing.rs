@@ -1,5 +1,12 @@
 //! Decides whether endpoints may [borrow](recadero_core::memory_pressure::borrowing) memory, measures those that do, and
 //! takes it back.
+//!
+//! The key `borrowers` lists these endpoints. What cannot be read of it is deleted, which loses no event. Each endpoint
+//! is listed again with its next event, or when the sweep reaches it.
+//!
+//! If a borrower's `endpoint:…` key cannot be read, its size is estimated from the last measurement and up to 1,000
+//! newer events of each lane. Eviction then takes its oldest dropped events, and next the newest events of its longest
+//! lanes, down to the plain limits. The owner is not told, and the archive does not show these events as dropped.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
