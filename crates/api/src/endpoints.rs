@@ -186,6 +186,20 @@ pub async fn delete(
 ///
 /// If the endpoint is disabled with the reason `unverified`, its receiver gets the event
 /// `endpoint.verification` first, and must return its `challenge`.
+///
+/// With `all`, the request first waits for attempts in progress. It restores the newest events first, and nothing if
+/// the endpoint is already enabled. Restored events keep their sequence numbers, begin with attempt 1, and are not
+/// marked as resent. The age limit starts again for all waiting events. After a failed request, the endpoint does not
+/// recover automatically.
+///
+/// With `discard`, a very long backlog can outlast the request, which then returns 202. The discard cannot be
+/// cancelled, continues across restarts, and keeps the events that arrive meanwhile. When it ends, the endpoint is
+/// enabled, unless you have disabled it again. Until then, `deliver` only waits for it, and `all` gets 409.
+///
+/// With `after`, the named event and all earlier ones leave the lanes, the dropped list and the sequence, without a
+/// notice. The later events keep their numbers. If a resent copy of the named event waits, the id means the original,
+/// and the copy is still sent. If the original can no longer be found, the response is 409: name another event. A
+/// request that fails midway can be repeated.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/enable",

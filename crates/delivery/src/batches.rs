@@ -1,6 +1,8 @@
 //! Fills batches with the events that wait, within a budget of bytes.
 //!
 //! Nothing waits for the budget. When it is short, batches become smaller, down to the head alone, which its permit covers.
+//!
+//! A process has at most 64 MiB of batches in flight, and at most 16 MiB for one workspace.
 
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::WorkspaceId;

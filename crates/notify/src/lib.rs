@@ -4,6 +4,15 @@
 //! only if its notifier died, or lost the answer, before it could settle. Then the lease ends, and the notice is sent
 //! again with the same id.
 //!
+//! A failed notice is retried for a day, and a message to RabbitMQ until it succeeds. These responses have their own
+//! rules:
+//!
+//! - After 429 or 503 with `Retry-After`, the workspace's notices on that channel wait.
+//! - After 410, or an error of Slack such as `channel_not_found`, the notice is given up.
+//! - After SMTP 550, 551 or 553, the recipient is given up, unless the reply names a policy, the sender, a quota or
+//!   relaying. Other SMTP errors are retried for the recipients that lack the e-mail.
+//! - Without a final SMTP reply in time, the e-mail is sent once more, and then given up.
+//!
 //! Rejected: sending from the task that disables the endpoint, because a crash would silence it
 //! (docs/design.md#notices).
 

@@ -8,6 +8,9 @@
 //! - Over HTTP/1, bytes are counted from one write to the next, because only requests are written.
 //! - Over HTTP/2, a [`Budget`] limits bytes and another one limits frames. Counting from write to write does not work
 //!   there: replies to PING and SETTINGS are written too, and the responses to many requests arrive together.
+//!
+//! Each request allows 256 KiB. Over HTTP/2, it also allows 512 frames, and each second adds 256 KiB and 1,000 frames.
+//! Beyond that, the connection is closed, and attempts without a status fail with `protocol`.
 
 use std::io;
 use std::time::Duration;

@@ -4,6 +4,13 @@
 //! Otherwise it goes to the address with the lowest penalty, which grows with each failure since the last delivery.
 //!
 //! This is kept per workspace and URL. Many customers can share a host, and the errors of one must not steer the others.
+//!
+//! A 4xx other than 403, 404 or 421 does not move a URL away from home. An event's third, fifth and later odd attempts
+//! always go home, so with more than two addresses it can use up its attempts before a working one is found.
+//!
+//! One address may be a server that does not know the URL. A 410 therefore disables the endpoint at once only if it
+//! comes from home, or from the first address while nothing is remembered. From another address, it fails the attempt
+//! with `protocol`, unless the previous request got a 410 too or failed at the same address.
 
 use std::net::IpAddr;
 use std::num::NonZeroUsize;

@@ -2,6 +2,14 @@
 //!
 //! One task looks at all connections a few times per second, whichever pool they are in. A request on a kept connection
 //! therefore needs no timer of its own, and takes no lock that other connections share.
+//!
+//! An idle connection is kept for the shortest of these times:
+//!
+//! - 50 s, while there are file descriptors to spare
+//! - N - 1 s or N/2, whichever is longer, after `Keep-Alive: timeout=N`
+//! - up to a second less than a connection had been idle that the host has recently closed
+//! - 4 s behind an egress proxy, before a body of over 16 KiB, or after a request to the host has ended without a 2xx
+//! - 0.5 s if the server seems to serve one connection at a time
 
 use std::collections::HashMap;
 use std::mem;

@@ -4,6 +4,9 @@
 //! certificates. Mozilla's are then used, which are built in.
 //!
 //! An endpoint can have a client certificate, which is sent to servers that ask for one.
+//!
+//! The connections of such an endpoint are not shared with others, and are not reused after the endpoint changes.
+//! Neither are connections shared by an endpoint whose timeout differs from the default.
 
 use std::sync::Arc;
 

@@ -73,8 +73,8 @@ pub struct CreatedToken {
     #[schema(format = DateTime)]
     expires_at: String,
     /// A link that opens the console with the access of the token. It works once, within 10 minutes. If
-    /// `RECADERO_PUBLIC_URL` is not set, the link is relative to the address of the service. Null if the token lacks the
-    /// scope `endpoints:read`.
+    /// `RECADERO_PUBLIC_URL` is not set, the link is relative to the address of the service. Null if the token lacks
+    /// the scope `endpoints:read`. A `HEAD` request does not use the link up.
     #[schema(format = "uri-reference", required = true)]
     console_url: Option<String>,
 }
@@ -88,6 +88,16 @@ pub struct CreatedToken {
 /// - The key that signed the token is removed from `RECADERO_TOKEN_KEYS`.
 ///
 /// Requires an admin token. Otherwise, a workspace token could be used to create another one before it expires.
+///
+/// `page` must be one of these paths, in the token's workspace:
+///
+/// - `/console/workspaces/{workspace}`, and below it `events`, `events/{event}`, `event-types`, `notices`, `audit`,
+///   `erase` and `endpoints/new`
+/// - `/console/workspaces/{workspace}/endpoints/{endpoint}`, and below it `enable`, `attempts`, `queue`, `dropped`,
+///   `settings`, `edit`, `signatures`, `test` and `events/{event}`
+///
+/// Creating a deleted workspace again does not bring its tokens back. While Redis is unavailable, a process checks
+/// tokens against what it last knew of the workspace, and answers 503 if it knows nothing.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/tokens",

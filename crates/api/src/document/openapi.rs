@@ -36,8 +36,31 @@ const DESCRIPTION: &str = "Manage workspaces and their endpoints, publish events
 **Authentication**: send `Authorization: Bearer TOKEN` with an admin, staff or workspace token. A workspace token \
 gives access to one workspace only.
 
+**Scopes**: a request outside the scopes of its token gets 403 `forbidden`. `endpoints:read` allows every `GET` of a \
+workspace that returns no payload. `endpoints:write` adds the other requests below `/endpoints` and `/notices`, and \
+erasure. `payloads:read` allows retrieving an event of an endpoint, and adds the payload to other responses. \
+`events:publish` allows publishing.
+
+**Formats**: bodies are JSON, and times are RFC 3339. A date without a time means 00:00 in UTC. A request that \
+changes a resource returns that resource.
+
 **Pagination**: lists accept `limit` and `cursor`, and return `{data, next_cursor}`. To get the next page, send \
-`next_cursor` as `cursor`. On the last page it is null.
+`next_cursor` as `cursor`. On the last page it is null. \
+Filters can be combined. If the data of a list cannot be read in full, the request fails with 503. Only searches \
+across workspaces and lists that use the archive return what they have, and set `incomplete`.
+
+**Deliveries**: the body is the published event as compact JSON. Keys keep their order, and numbers their spelling. \
+A character is escaped only if JSON requires it, or if it is half of a surrogate pair. The payload of an event from a \
+source is sent byte for byte. Besides the headers of its webhook, a delivery has these:
+
+- `Content-Type`: `application/json`
+- `User-Agent`: `Recadero/` and the version, unless the operator has chosen another
+- `X-Webhook-Attempt`: the number of the attempt, from 1
+- `X-Webhook-Sequence`: the number of the event at its endpoint, which needs 64 bits. Test events have none.
+- `X-Webhook-Resend`: `true`, only on resent events
+- `X-Webhook-Event-Id`: the id of the event, only if it has a dot. Standard Webhooks separates the signed parts with \
+dots, so `webhook-id` is then `msg_` and the first 32 hexadecimal digits of the SHA-256 of the id.
+- `traceparent`: continues the trace of the publisher
 
 **Errors**: an error response contains problem details (RFC 9457) with one of these codes:";
 

@@ -146,7 +146,11 @@ pub fn events() -> Schema {
     let with_wildcards =
         list("The listed event types, and those of the wildcards.").items(RefOr::T(Schema::from(entry.build())));
     ArrayBuilder::new()
-        .description(Some("The event types to deliver, or `[\"*\"]` for all of them."))
+        .description(Some(
+            "The event types to deliver, or `[\"*\"]` for all of them. \
+             `order.*` stands for all types that begin with `order.`. `*` must be the only entry, unless the \
+             installation accepts unknown types.",
+        ))
         .items(string().build())
         .extensions(all_of(json!({"anyOf": [all.build(), some.build(), with_wildcards.build()]})))
         .examples([json!([ALL_EVENTS])])
@@ -219,7 +223,8 @@ pub fn on_exhausted() -> Object {
 
 pub fn success() -> Schema {
     let description = "The statuses that count as delivered: `\"200\"`, `\"2xx\"` or a list. A redirect is never followed. Without \
-        it, the operator's default applies.";
+        it, the operator's default applies. \
+        The rule also applies to test events, challenges and automatic recovery.";
     let integer = || ObjectBuilder::new().schema_type(Type::Integer);
     let status = integer().minimum(Some(*FINAL_STATUSES.start())).maximum(Some(*FINAL_STATUSES.end()));
     OneOfBuilder::new()
@@ -234,7 +239,9 @@ pub fn success() -> Schema {
 
 pub fn timeout_seconds() -> Object {
     let description = "The time limit of an attempt in seconds. More than the operator's maximum is refused with \
-        `limit_reached`. Null means that the operator's default applies.";
+        `limit_reached`. Null means that the operator's default applies. \
+        A change applies from the next attempt. If the operator lowers the maximum, the setting stays, but attempts \
+        end at the maximum.";
     ObjectBuilder::new().schema_type(or_null(Type::Integer)).minimum(Some(1)).description(Some(description)).build()
 }
 
@@ -264,7 +271,10 @@ fn rate_of(description: &str) -> Object {
 
 pub fn headers() -> Object {
     let description = "Custom headers to send with each event, at most 10. Their values are secret and are never \
-                       returned. Names are case-insensitive and must be unique.";
+                       returned. Names are case-insensitive and must be unique. \
+                       They cannot be `Host`, hop-by-hop headers or Recadero's own, except for these, whose values \
+                       they replace: `X-Webhook-Sequence`, `X-Webhook-Original-Sequence`, `X-Webhook-Event-Id`, \
+                       `X-Webhook-Test`, `X-Webhook-Batch`, and any that a later release adds.";
     headers_of(description, Type::String.into()).max_properties(Some(CUSTOM_HEADERS_MAX)).build()
 }
 

@@ -120,6 +120,8 @@ impl From<Result<Self, Problem>> for CheckedChange {
 /// Says whether a workspace and its endpoints could be set, created and updated like this, and changes nothing. The
 /// endpoints are checked with the plan in `workspace`, which requires an admin token. No receiver is contacted, so a URL can
 /// still fail its verification later.
+///
+/// A change can also fail later if `lanes` was changed too often, or if something else has changed in between.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/check",

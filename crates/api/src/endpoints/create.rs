@@ -33,6 +33,9 @@ use crate::{Caller, Problem, Service, audit, problem};
 ///
 /// To repeat a request safely, send an `Idempotency-Key`. The same request with the same key, repeated within 24 hours,
 /// returns the endpoint that was already created.
+///
+/// The same key with another body gets 409 `conflict`. If the workspace's plan does not include webhooks, the response
+/// is 403 `plan_required`.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints",

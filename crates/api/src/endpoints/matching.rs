@@ -66,6 +66,8 @@ pub struct TriedEvent {
 ///
 /// Says which of the workspace's last 50 events of a type would have been sent to the endpoint with this condition. Only
 /// events whose payload is kept can be used. Nothing is changed.
+///
+/// This needs the scopes `endpoints:write` and `payloads:read`.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/match",

@@ -23,6 +23,10 @@ pub struct PublicKey {
 /// Retrieve the public key
 ///
 /// The key verifies the Ed25519 signatures of an endpoint with `ed25519`. It is not secret.
+///
+/// `webhook-signature` then has two further signatures in base64. `v1a` signs `id.timestamp.body`, and `v2a` signs the
+/// SHA-256 of `endpoint.id.timestamp.body`. Here, `id` and `timestamp` are the headers `webhook-id` and
+/// `webhook-timestamp`, and `endpoint` is the id of the endpoint.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/public-key",

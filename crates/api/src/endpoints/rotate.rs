@@ -68,6 +68,13 @@ pub async fn reveal_secret(
 ///
 /// The previous secret stays active for `overlap_hours`, or until you finish the rotation. Until then, `webhook-signature` has
 /// one signature for each active secret, and `X-Webhook-Signature` is made with the previous secret.
+///
+/// A custom signature that can hold several values has one for each secret, newest first. Any other is made with the
+/// oldest active secret.
+///
+/// If you rotate again during an overlap, three secrets sign. The oldest keeps its end, and the second-oldest signs at
+/// least as long. For example, if 20 hours are left and you rotate with an overlap of one hour, both sign for 20 more
+/// hours. Unknown fields of this request are ignored.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/rotate-secret",
@@ -101,6 +108,8 @@ pub async fn rotate_secret(
 /// Finish a rotation
 ///
 /// From now on, only the newest secret signs events. If no older secret is active, nothing changes.
+///
+/// For a few seconds, a request that was about to be sent can still have the old signature.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/rotate-secret/finish",

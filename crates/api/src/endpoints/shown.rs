@@ -92,12 +92,14 @@ pub struct EndpointView {
     backlog: BacklogView,
     /// The events that were dropped and can still be resent.
     dropped: DroppedView,
-    /// The events that were lost in an outage. It is only returned when one endpoint is retrieved, and for seven days after
-    /// the last loss.
+    /// The events that were lost in an outage. It is only returned when one endpoint is retrieved, and for seven days
+    /// after the last loss. It includes events that were evicted or have expired from the dropped list, but not those
+    /// that were skipped, discarded or erased. A new count begins after the endpoint is enabled again, or after a day
+    /// without a loss.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub(super) lost: Option<LostView>,
-    /// The newest attempt. Skipped events do not count as attempts.
+    /// The newest attempt. Skipped events and test events do not count.
     last_attempt: Option<AttemptView>,
     /// When the endpoint was created.
     #[schema(format = DateTime)]
@@ -140,7 +142,8 @@ pub struct EndpointView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     left: Option<u64>,
-    /// How many dropped events could not be restored because they are no longer stored.
+    /// How many dropped events could not be restored because they are no longer stored. If it is not 0, the receiver's
+    /// stream has a gap. It returns to 0 once a newer event has been delivered.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     gone: Option<u64>,

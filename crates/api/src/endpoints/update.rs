@@ -23,6 +23,11 @@ use crate::{Caller, Problem, Service, problem};
 ///
 /// With an admin token, `external_id` and the secrets can be set as in an import, and there is no challenge then. A different
 /// `secret` replaces the active ones at once.
+///
+/// Null resets an optional setting, but `lanes`, `ed25519` and `recover` cannot be null. A new `url` also applies to
+/// the events that already wait. It needs verification even if only its path or query differs; if that fails, the
+/// response is 422 `unverified_url`, and nothing is saved. The URL of an endpoint that is still `unverified` can be
+/// changed freely.
 #[utoipa::path(
     patch,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}",

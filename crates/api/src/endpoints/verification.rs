@@ -6,6 +6,8 @@
 //!
 //! A challenge belongs to one request and is stored nowhere. If the process ends before the answer is recorded, the endpoint
 //! is as it was.
+//!
+//! An endpoint that was created or enabled while the option was off needs no challenge until its URL changes.
 
 use recadero_core::failures::FailureCause;
 use recadero_core::ids::{LaneId, WorkspaceId};

@@ -1,4 +1,6 @@
 //! The log of an endpoint: its attempts, its test events, and the events that were skipped.
+//!
+//! A failure is explained with the timeout that applied to it, or with the current one if its row does not record that.
 
 mod filter;
 
@@ -40,6 +42,7 @@ pub struct AttemptView {
     /// The sequence number of the event, as in the header `X-Webhook-Sequence`. Null for a test event.
     pub sequence: Option<u64>,
     /// The number of the attempt, from 1. For a skipped event, it is the number that the next attempt would have had.
+    /// After a failure that used no attempt, such as a split batch, the next row has the same number.
     pub attempt: u32,
     /// When the attempt ended.
     #[schema(format = DateTime)]
@@ -51,9 +54,12 @@ pub struct AttemptView {
     /// The HTTP status code of the response. Null if there was no response.
     pub status: Option<u16>,
     /// Why the attempt failed: `timeout`, `dns`, `connect`, `tls`, `protocol`, `status`, `blocked` or `auth`. Why the
-    /// event was skipped: `unsubscribed` or `erased`.
+    /// event was skipped: `unsubscribed` or `erased`. A host name with a private address has `dns`, as if it did not
+    /// exist.
     pub reason: Option<&'static str>,
-    /// The first KiB of the response body. For a failed attempt without a response body, this is the `detail`.
+    /// The first KiB of the response body. For a failed attempt without a response body, this is the `detail`. Text is
+    /// decompressed and decoded, and loses control characters other than line breaks. Other data is described by its
+    /// type and size.
     pub response_excerpt: String,
     /// The headers of the response if the attempt has failed with a status other than 200: one per line, without cookies,
     /// up to 1 KiB.
@@ -73,7 +79,8 @@ pub struct AttemptView {
     #[schema(format = DateTime)]
     pub next_attempt_at: Option<String>,
     /// What a failure meant for the event at that time, unless a usual retry followed: `held` or `dropped`. It is
-    /// `automatic_try` if the attempt tested whether a disabled endpoint had recovered. Absent from other rows.
+    /// `automatic_try` if the attempt tested whether a disabled endpoint had recovered. Absent from other rows. Like
+    /// `next_attempt_at`, it does not change if the event is later skipped or resent.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub consequence: Option<&'static str>,
@@ -230,6 +237,12 @@ impl ReachView {
 ///
 /// A page examines a bounded number of attempts. With a filter, it can have fewer items than `limit`, or none, and still
 /// have a `next_cursor`.
+///
+/// `since` and `until` refer to the end of an attempt. Without an archive, the log has the newest
+/// `RECADERO_LOG_ATTEMPTS` rows and as many older failures in full, and `RECADERO_LOG_EVENTS` older deliveries and
+/// skipped events as summaries. They are kept for up to `RECADERO_LOG_MAX_AGE`, or less if Redis is short of memory.
+///
+/// A delivered batch has a row for each event, and a failed one has a single row.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/attempts",

@@ -86,6 +86,9 @@ impl ToSchema for Recover {}
 /// List dropped events
 ///
 /// Lists the dropped events that can still be resent, oldest event first. Filters can be combined.
+///
+/// `since` and `until` refer to the time of the drop. Of several events that share an id, the list keeps the one that
+/// was dropped last, and the others count as lost.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/dropped",

@@ -82,7 +82,8 @@ pub struct LoggedEventView {
     /// When the event was received.
     #[schema(format = DateTime)]
     received_at: String,
-    /// One for each endpoint that got the event. Empty if none did. A list has the first 20.
+    /// One for each endpoint that got the event. Empty if none did. A list has up to 20, and leaves out successful ones
+    /// first. To choose them, it examines up to 50,000 deliveries per page.
     deliveries: Vec<DeliveryView>,
     /// Whether the list has left deliveries out. Retrieve the event to get all.
     has_more_deliveries: bool,
@@ -105,9 +106,10 @@ pub struct DeliveryView {
     endpoint: EndpointId,
     /// The sequence number, as in the header `X-Webhook-Sequence`.
     sequence: u64,
-    /// `waiting`, `delivered`, `skipped` or `dropped`. If an event that was not delivered is resent, the number and the state
-    /// are those of the copy, from its first attempt on. Null if the state is not known, for example because the endpoint was
-    /// deleted while the event waited.
+    /// `waiting`, `delivered`, `skipped` or `dropped`. If an event that was not delivered is resent, the number and the
+    /// state are those of the copy, from its first attempt on. Null if the state is not known, for example because the
+    /// endpoint was deleted while the event waited. After several resends, the first delivered copy counts, or else one
+    /// that waits, or else the latest.
     state: Option<&'static str>,
     /// Why the event was skipped or dropped. Null if it was not.
     reason: Option<&'static str>,
@@ -199,6 +201,23 @@ impl From<Delivery> for DeliveryView {
 ///
 /// To follow the log, set `order=asc`. Each page then has a `next_cursor`, which later returns the events that have come since.
 /// A workspace can ask for 20 such pages per second. Above this limit, the response is 429 `rate_limited`.
+///
+/// Send such a cursor to the same workspace, with the same filters and order. You get each event once and in order;
+/// only a failover or a restore of Redis can repeat one. A page that is `incomplete` without `gaps` has lost nothing:
+/// events are late, or their deliveries are incomplete.
+///
+/// A page stops after it has examined 20,000 events or 64 MiB, or after about two seconds. With payloads, it ends at 2
+/// MiB. The log lacks events that were erased, rejected, ignored or discarded as repeats. An event that no endpoint got
+/// is kept only with `keeps_unrouted`, and if a subscription to `*` would have included it under the workspace's plan.
+///
+/// These rules apply to `contains`:
+///
+/// - It has up to 256 characters, and must be found within one value. Names of fields are not searched.
+/// - A word is a run of letters and digits. In Chinese, Japanese, Korean, Thai and Lao, a match can begin and end
+///   anywhere.
+/// - Accents count. Strings are compared after their escapes are decoded, and numbers as they are written.
+/// - The search is audited as a read of payloads, even if nothing matches. Its text is in no log, trace or audit entry
+///   of Recadero, but a proxy may log the URL.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/events",
@@ -276,6 +295,8 @@ pub async fn list(
 ///
 /// Returns the event with what became of it at every endpoint that got it. It has the payload if the token has the scope
 /// `payloads:read`. This needs an archive.
+///
+/// If several events share the id, it is the latest. The `detail` of a 404 names gaps of the archive.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/events/{event}",

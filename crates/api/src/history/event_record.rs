@@ -1,6 +1,18 @@
 //! All that is recorded about one event at one endpoint, and the state that follows from it.
 //!
 //! The archive knows an event's copies by their numbers, so its answer comes first. The store finds them by the event's id.
+//!
+//! Records can be missing after a gap in the archive, a handover, or the deletion of the endpoint, and when the log
+//! reaches its limits. The state is then unknown.
+//!
+//! If several events share an id and the archive lacks the latest, the answer can be inexact:
+//!
+//! - It can show an earlier event, unless the latest is in the dropped list or was attempted before it was resent.
+//! - The state is unknown if a copy was delivered, and nothing says of which event it was a copy.
+//! - After a replay of an earlier event, the latest can lack its payload.
+//!
+//! If the store has only an earlier event's payload, a resend asks the archive for the latest. Without an answer within
+//! a second, it can send the earlier payload.
 
 use std::cmp::Reverse;
 

@@ -51,6 +51,7 @@ pub struct EventView {
     #[schema(value_type = String)]
     event_type: EventType,
     /// `waiting`, `delivered`, `skipped` or `dropped`, including what became of resent copies. Null if it is unknown.
+    /// An event stays `delivered` even if a later copy is dropped.
     state: Option<&'static str>,
     /// Why the event was skipped or dropped. Null if it was not.
     reason: Option<&'static str>,
@@ -91,6 +92,9 @@ pub struct Resent {
 ///
 /// Returns the payload of the event while it is kept, the headers as they were sent, and all attempts in the log. For an event
 /// that waits, the response also says how many events are ahead of it.
+///
+/// If several events share the id, the response has the latest, with the attempts of all. Without an archive, it can
+/// have an earlier one.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/events/{event}",
@@ -115,6 +119,8 @@ pub async fn get(
 ///
 /// Adds the event to the end of its lane, where it begins with attempt 1 again. This is possible while its payload is
 /// kept. A dropped event is removed from the list of dropped events.
+///
+/// The copy keeps its `webhook-id`, and gets a new sequence number. Subscriptions and conditions do not apply to it.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/resend",

@@ -58,6 +58,9 @@ impl From<PastEvent> for SequenceEntryView {
 ///
 /// Numbers that are missing in the list are no longer known. A page can therefore have fewer items than `limit`, or none,
 /// and still have a `next_cursor`.
+///
+/// An event is known while it is in a lane, in the attempts log, among the last `RECADERO_LOG_EVENTS` drops, or in the
+/// archive. A page is `incomplete` if a gap in the archive may hide one of its numbers, or a higher one.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/sequence",

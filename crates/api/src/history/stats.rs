@@ -66,6 +66,9 @@ impl HourView {
 /// Retrieve statistics
 ///
 /// Returns the statistics of an endpoint for the last 24 hours, oldest first. The last item is the current hour.
+///
+/// Skipped events are not counted. `matched` and `excluded` are saved every two seconds, so a crash can lose some
+/// counts.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/stats",

@@ -3,6 +3,9 @@
 //!
 //! The store keeps events per endpoint and has no index, so the search reads each endpoint's queue, dropped events and
 //! attempts. Its result says how far it has looked.
+//!
+//! It covers up to 100 endpoints. It looks for an event's id among all waiting events, but for a contact only among the
+//! first 500, for at most 3 seconds.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap, HashSet};

@@ -49,6 +49,10 @@ pub struct TestEvent {
 /// attempts has it with `test: true`. It does not count in the endpoint's statistics, its health or the error quota.
 ///
 /// An endpoint whose URL is not verified yet gets no test events.
+///
+/// The id of a test event begins with `test-`. It has no sequence number, does not count towards the rate, and its body
+/// is not kept. If the type comes from a source, the id is only in the headers. If the installation describes no event
+/// type, any accepted type can be tested, and the body has only `event_type` and `event_id`.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/test",

@@ -112,6 +112,22 @@ impl From<&Verdict> for SignatureVerdict {
 /// To find out why your code computes another signature, send your signature in place of the one in the header.
 ///
 /// The response never contains a secret. Read-only tokens cannot use this operation.
+///
+/// It needs the scopes `endpoints:write` and `payloads:read`. These are the values of `mistake`:
+///
+/// - `missing_header`: the signature, its id or its time is missing.
+/// - `invalid_timestamp`: the time is not a number.
+/// - `outside_tolerance`: the signature is correct, but its time is over 5 minutes from `received_at`.
+/// - `previous_secret`, `other_endpoint`: it uses an earlier secret, or that of another endpoint.
+/// - `wrong_key`: it uses the wrong part of the secret.
+/// - `only_body_signed`: it omits the id and the time.
+/// - `hexadecimal`, `wrong_format`: it is correct, but wrongly encoded or formatted.
+/// - `outer_whitespace`, `reserialized`: it fits the body with other whitespace around it, or serialised differently.
+/// - `body_changed`: it fits the payload that was sent, which is still kept and differs from this body.
+/// - `unknown`: there is no known explanation.
+///
+/// Ed25519 signatures are not checked. If a custom signature replaces one of Recadero's headers, both have the same
+/// result. If the body or the workspace is very large, not every mistake is tested.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/verify",

@@ -91,6 +91,9 @@ pub async fn list(
 ///
 /// For `slack`, this is the URL of an incoming webhook, and for `teams`, that of a workflow that posts webhook requests to a
 /// chat or channel. A `webhook` gets signed JSON, and the response contains its new signing secret.
+///
+/// A workspace has one URL for each channel. It is checked like the URL of an endpoint, and must answer notices with
+/// 2xx.
 #[utoipa::path(
     put,
     path = "/v1/workspaces/{workspace}/notices/{channel}",

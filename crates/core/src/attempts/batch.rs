@@ -4,6 +4,20 @@
 //! none of its failures. If a follower or the size may have caused a failure, the batch is *split*: a smaller one follows,
 //! until the head goes alone and the failure is its own.
 //!
+//! A split uses no attempt and no error quota. The result of a request decides what follows:
+//!
+//! - After a success, a batch that resulted from a split can double.
+//! - After a failing status, half of the batch follows at once. After two splits in a row, the head goes alone.
+//! - After `timeout`, `protocol` or 504, the receiver may still be working. The lane pauses for the endpoint's timeout,
+//!   and then the head goes alone.
+//! - If the head fails alone in one of these ways, its retries go alone too.
+//! - The content cannot cause `connect`, `dns`, `tls`, `auth`, `blocked`, 410, 429, or 503 with `Retry-After`. The
+//!   head's attempt fails, and its retry is a new batch.
+//!
+//! A lane remembers which size works, and tries a larger one every two minutes. A test event and a try of automatic
+//! recovery are batches of one. Erased and unsubscribed events are left out, and count as skipped once the batch is
+//! delivered. Neither the backlog limits nor a discard remove the events of a batch in flight.
+//!
 //! Rejected: retrying and dropping a batch as a whole. One bad event would take all others with it.
 
 use std::fmt;

@@ -2,6 +2,19 @@
 //!
 //! The Redis store keeps the window as a sorted set and counts it in the commit script. The memory store uses this
 //! implementation, and tests compare the two.
+//!
+//! These failures do not count:
+//!
+//! - Those of a disabled or paused endpoint, including attempts that were still in progress. They leave the window, so
+//!   the workspace's other endpoints have room again.
+//! - One whose attempt began before another failure of the endpoint was counted. If eight lanes have a request open
+//!   when the receiver crashes, that is one failure.
+//! - Those of lanes other than the prober during an outage.
+//! - That of a batch which is split.
+//! - That of a token server, if a failure of the endpoint was counted in the last minute.
+//!
+//! If the last attempt of a held event also exceeds the quota or gets 410, the endpoint is disabled as `quota` or
+//! `gone`. The event is held all the same.
 
 use std::collections::VecDeque;
 

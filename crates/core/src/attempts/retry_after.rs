@@ -1,4 +1,7 @@
 //! The response header `Retry-After` (RFC 9110, section 10.2.3).
+//!
+//! It is a number of seconds or a date, and counts only with the status 429 or 503. If it is invalid or shorter than
+//! the usual retry delay, the usual delay applies. A 429 pauses the whole endpoint even without the header.
 
 use std::time::{Duration, UNIX_EPOCH};
 

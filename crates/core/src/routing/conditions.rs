@@ -5,6 +5,12 @@
 //!
 //! Numbers are compared exactly, because ids often have more digits than a float can hold.
 //!
+//! These points differ from EventBridge:
+//!
+//! - A path can stand inside and outside `$or`, and must then match both times. `$or` is never the name of a field.
+//! - The event `{"a": [{"b": 1}], "a.b": 2}` is read as `{"a": [{"b": 1}, {"b": 2}]}`.
+//! - More patterns are valid, such as `anything-but` with `null`, bounds in any order, and many stars.
+//!
 //! Rejected: an expression language such as CEL or JMESPath. Patterns are data, which a form can show and change, and
 //! their cost is limited by their size.
 

@@ -1,5 +1,8 @@
 //! Wildcards and conditions that are valid but select nothing. They are usually mistakes. They are no errors, because the
 //! type or the subscription may be added later.
+//!
+//! A wildcard that matches no known type gets a warning, and one in the wrong letter case is corrected when it is
+//! saved. If unknown types are accepted, nothing is corrected, and only a likely typing mistake gets a warning.
 
 use std::fmt;
 

@@ -6,6 +6,10 @@
 //! A subscription is a type, a wildcard such as `order.*`, or `*`. Only routing leaves unknown types out of `*`. Stores and
 //! deliverers do not know the catalogue, so an event that waits is not skipped when its type leaves it.
 //!
+//! A skip is neither an attempt nor a failure, and its payload is kept like that of a delivered event. An attempt in
+//! progress ends normally. An event that waits for a retry is skipped before that is due. Nothing is skipped while the
+//! endpoint is disabled or paused.
+//!
 //! Rejected: removing waiting events when the subscriptions change. See
 //! `docs/design.md#changed-subscriptions`.
 

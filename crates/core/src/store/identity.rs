@@ -10,6 +10,8 @@
 //! A *setback* is less than a loss: a failover or a crash has undone the last writes. Work goes on, but if those writes
 //! have given out [numbers](Appends), the partition's sequence numbers jump first.
 //!
+//! The first jump adds many billions. Each later one adds up to 10,000 for every second since the previous jump.
+//!
 //! Rejected:
 //!
 //! - A mark in RabbitMQ. Deliverers and the API work without it.

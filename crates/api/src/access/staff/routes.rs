@@ -81,6 +81,9 @@ impl From<StaffGrant> for StaffTokenView {
 ///
 /// The token gives access to all workspaces, within its scopes, and the audit log shows its name. It cannot change
 /// workspaces, create tokens, export secrets or read rejected messages. Requires an admin token.
+///
+/// The token also ends when its key is removed from `RECADERO_TOKEN_KEYS`. While Redis is unavailable, requests with it
+/// get 503 `store_unavailable`.
 #[utoipa::path(
     post,
     path = "/v1/staff-tokens",

@@ -13,7 +13,7 @@ use utoipa::openapi::{
     ResponseBuilder, Schema, Type,
 };
 
-/// The headers that a receiver needs.
+/// The headers that a receiver needs. The description of the document lists the others, once for all event types.
 const HEADERS: [(&str, &str); 5] = [
     ("webhook-id", "The id of the event or batch. That of an event stays the same when it is sent again."),
     ("webhook-timestamp", "When this attempt was made, in seconds since the Unix epoch."),
@@ -70,7 +70,11 @@ fn verification() -> OperationBuilder {
         .description("The URL is verified. Instead of the body, the header `webhook-challenge` can have the text.")
         .content("text/plain", returned);
     receive(challenge::EVENT_TYPE, content, confirmed).summary(Some("URL Verification")).description(Some(
-        "Sent to a new URL if the platform verifies URLs. Events follow once the receiver has returned the text.",
+        "Sent to a new URL if the platform verifies URLs. Events follow once the receiver has returned the text. \
+         The status must count as delivered, and only white space and quotes may surround the text. Or follow \
+         Standard Webhooks: sign the request's header `webhook-challenge`, and return the result in \
+         `webhook-challenge-response` with any 2xx. A challenge is used once, is not in the attempts log, and does \
+         not count towards the error quota.",
     ))
 }
 
@@ -98,7 +102,12 @@ fn batch_of_events() -> OperationBuilder {
         .operation_id(Some("accept_batch"))
         .parameter(size.schema(Some(ObjectBuilder::new().schema_type(Type::Integer).build())))
         .summary(Some("Batch of Events"))
-        .description(Some("Every delivery to an endpoint with `batch` has this body. Its events are in order."))
+        .description(Some(
+            "Every delivery to an endpoint with `batch` has this body. Its events are in order. \
+             Its `webhook-id` is `batch_` and 16 hexadecimal digits. `X-Webhook-Attempt`, `X-Webhook-Sequence`, \
+             `X-Webhook-Resend` and `traceparent` are those of its first event. Resent events are batched only with \
+             other resent events.",
+        ))
 }
 
 fn event(description: &Description) -> OperationBuilder {

@@ -17,7 +17,10 @@ pub fn client_certificate() -> Schema {
     AnyOfBuilder::new()
         .description(Some(
             "The certificate that the receiver gets if it asks for one (mutual TLS). Null means none. The private key is never \
-             returned. In a change, a key that is left out stays as it is.",
+             returned. In a change, a key that is left out stays as it is. \
+             The key is PKCS#8, PKCS#1 or SEC1: RSA with 2,048 to 4,096 bits, ECDSA with P-256 or P-384, or Ed25519. \
+             The token server gets the certificate too. An expired certificate cannot be saved, but a saved one is \
+             still presented after it expires.",
         ))
         .item(certificate)
         .item(ObjectBuilder::new().schema_type(Type::Null).build())

@@ -14,7 +14,11 @@ pub const PATTERN_OPERATOR: &str = "PatternOperator";
 const PATTERN_DESCRIPTION: &str = "A pattern for the content of an event, in the syntax of Amazon EventBridge. All fields \
     must match. A field is an object with further fields, or a list of values and operators, of which one must match. \
     `$or` has a list of patterns, of which one must match. A dot in a name means nesting. At most 10 levels, and 4 KiB for \
-    all conditions of an endpoint. A request may also have the JSON of a pattern in a string.";
+    all conditions of an endpoint. A request may also have the JSON of a pattern in a string. \
+    Use that if your JSON library would round a number, because numbers are compared with every digit. A field that \
+    the event lacks, or that is an object or an empty list, matches only `{\"exists\": false}`. A field that is null \
+    exists. If the event's field is a list, one element must match, and several fields of its elements must match in \
+    the same element. A pattern that can never match is refused.";
 
 /// A reference to the schema of a pattern.
 pub fn pattern() -> Ref {
@@ -79,7 +83,9 @@ fn one_or_several(operand: Schema) -> Schema {
 
 /// What all operators have in common, and the type that a generator can use for them.
 pub fn operator_definition() -> Object {
-    let description = "An operator and its operand, such as `{\"prefix\": \"order-\"}`.";
+    let description = "An operator and its operand, such as `{\"prefix\": \"order-\"}`. \
+        `equals-ignore-case` uses Unicode case folding, and `exactly` is the same as a plain string. In a \
+        `wildcard`, `*` stands for any characters, and a backslash makes the next `*` or backslash literal.";
     ObjectBuilder::new().description(Some(description)).min_properties(Some(1)).max_properties(Some(1)).build()
 }
 

@@ -25,7 +25,8 @@ fn as_time(text: ObjectBuilder) -> Object {
 
 pub fn restored_id() -> Object {
     let description = "The id that the endpoint had before Redis lost its data, under which the archive has its history. \
-                       It is only accepted while the service waits for that data.";
+                       It is only accepted while the service waits for that data. \
+                       At other times, or if any workspace has the id, the response is 409.";
     optional_text(description).pattern(Some("^ep_[0-9A-Za-z]{1,60}$")).build()
 }
 
@@ -35,7 +36,10 @@ pub fn external_id() -> Object {
 }
 
 pub fn secret() -> Object {
-    as_secret(optional_text("The signing secret that the receiver already has: any text, with or without `whsec_`."))
+    as_secret(optional_text(
+        "The signing secret that the receiver already has: any text, with or without `whsec_`. \
+         It is stored exactly as given, and cannot be an Ed25519 key.",
+    ))
 }
 
 pub fn previous_secret() -> Object {
@@ -43,7 +47,10 @@ pub fn previous_secret() -> Object {
 }
 
 pub fn previous_secret_until() -> Object {
-    as_time(optional_text("When `previous_secret` ends. Defaults to 24 hours after it is first imported."))
+    as_time(optional_text(
+        "When `previous_secret` ends. Defaults to 24 hours after it is first imported. \
+         If the time has passed, the secret is left out.",
+    ))
 }
 
 pub fn older_secrets() -> Array {
@@ -65,7 +72,8 @@ pub fn ed25519_key() -> Object {
 
 pub fn initial_status() -> Object {
     let description = "The status at the creation. With `disabled`, events wait until the endpoint is enabled. With \
-        `unverified`, its receiver also has to answer a challenge then. Both require an admin token. Defaults to `enabled`.";
+        `unverified`, its receiver also has to answer a challenge then. Both require an admin token. Defaults to `enabled`. \
+        `disabled` has the reason `manual`, so it is not recovered automatically. It causes no notice.";
     let text = ObjectBuilder::new().schema_type(or_null(Type::String)).description(Some(description));
     text.enum_values(Some([Some("enabled"), Some("disabled"), Some("unverified"), None])).build()
 }

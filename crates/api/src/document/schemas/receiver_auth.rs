@@ -18,7 +18,9 @@ pub fn receiver_auth() -> Schema {
         .description(Some(
             "How Recadero authenticates itself to the receiver, in addition to the signatures. Null means not at all. \
              Secrets are never returned. In a change, a secret that is left out stays as it is, but a new token URL needs the \
-             client secret again.",
+             client secret again. \
+             A new URL resets `params` and `client_auth`. An endpoint with `auth` cannot have `Authorization` in its \
+             `headers`. Basic authentication is encoded in UTF-8.",
         ))
         .item(basic())
         .item(oauth2())
@@ -53,7 +55,11 @@ fn basic() -> Object {
 
 fn oauth2() -> Object {
     ObjectBuilder::new()
-        .description(Some("Access tokens of a token server (OAuth 2, client credentials)."))
+        .description(Some(
+            "Access tokens of a token server (OAuth 2, client credentials). \
+             The server must answer within 4 seconds, with any 2xx and an `access_token` in JSON or a form. The \
+             token types `mac`, `dpop` and `pop` are refused. A token is reused until 30 seconds before it expires.",
+        ))
         .property("type", string().enum_values(Some(["oauth2"])).build())
         .property("token_url", url())
         .property("client_id", ObjectBuilder::from(text("The client's id.", TEXT_PATTERN)).min_length(Some(1)))

@@ -46,6 +46,8 @@ pub async fn retry(
 ///
 /// Drops an event that waits for a retry, so that the events behind it are sent. It can be resent like other dropped
 /// events. An event that is held after its last attempt can be skipped while the endpoint is disabled.
+///
+/// The event is `dropped` with the reason `discarded`. A disabled endpoint stays disabled.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/skip",

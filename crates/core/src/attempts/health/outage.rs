@@ -11,6 +11,12 @@
 //! The charged lane is remembered beyond the outage. If successes end an overload and failures start it again, many times a
 //! second, only that lane pays. Some lane always does, so bad events are dropped and a dead receiver is disabled.
 //!
+//! A 4xx other than 408, 425 and 429 shows that the receiver is up, so it never begins an outage. An excused lane waits
+//! for at least the first retry delay. If the prober's event is dropped, the lane that has waited longest takes over.
+//!
+//! An endpoint with one lane has nothing to compare. It is shown as failing after `connect`, `dns`, `tls`, `timeout`,
+//! `protocol` and `auth`, and after the statuses 408, 425, 429, 502, 503 and 504.
+//!
 //! Rejected: holding all lanes after the first failure until a witness has delivered. Each retry of one bad event would
 //! interrupt a busy endpoint.
 
