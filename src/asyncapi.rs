@@ -1,5 +1,4 @@
-//! The AsyncAPI 3 document of the AMQP interface (sections 2 and 4 of the contract), for code generators and
-//! catalogues.
+//! The AsyncAPI 3 document of the AMQP interface, for code generators, catalogues and the manual's reference.
 //!
 //! It is generated from what the code uses: names and enumerations from `recadero-core`, the schema of an outcome
 //! from the type that is published, and the schema of an event from its sample. So it cannot differ from the code.
@@ -41,6 +40,28 @@ RabbitMQ has confirmed is delivered, in order, to every endpoint that subscribes
 dropped and reported.
 
 Exchanges and queues have their default names here.";
+
+const EVENT_RULES: &str = "\
+The body is one JSON object in UTF-8. Fields that Recadero does not know are delivered unchanged.
+
+- An object cannot have the same key twice, even if the two are escaped differently.
+- Half of a surrogate pair is delivered as written. In `event_id`, it is invalid.
+- Workspace and event ids cannot be `.` or `..`. A routing key or an id that is not UTF-8 is rejected. Other \
+properties and headers may contain any bytes.
+- Do not set `priority`, because RabbitMQ 4 reorders by it. Such an event is delivered, logged and counted.
+- Do not set `expiration`, because an expired event is not delivered.
+
+RabbitMQ 4 also accepts AMQP 1.0. Send to the address `/exchanges/recadero.events/EVENT_TYPE`, with `workspace_id` \
+as an application property. The body is JSON in a string, in a binary value or in data sections. Other values, such \
+as maps, are rejected as `not_json`.";
+
+const DEAD_LETTERS: &str = "\
+RabbitMQ itself moves two kinds of messages there, which lack Recadero's headers:
+
+- A message that outlives its `expiration` or a policy's `message-ttl`. It is listed with the reason `expired`, and \
+a replay removes its `expiration`.
+- A rejected message that Recadero cannot publish, for example during an alarm, or whose body exceeds 16 MiB. It \
+has `x-first-death-reason: rejected`. `GET /v1/rejected` and the log still show the reason.";
 
 /// The document of an installation with these event types. Those without a description are left out.
 pub fn document(types: &EventTypes) -> Value {
@@ -104,7 +125,7 @@ fn channels(described: &[Description]) -> Value {
             "title": "Events",
             "description": format!(
                 "The topic exchange `{DEFAULT_EXCHANGE}`. Only Recadero binds queues to it, each with a single active \
-                 consumer."
+                 consumer.\n\n{EVENT_RULES}"
             ),
             "parameters": {"event_type": {
                 "description": "The event type: one of these, or one from `RECADERO_EXTRA_EVENT_TYPES`.",
@@ -128,7 +149,8 @@ fn channels(described: &[Description]) -> Value {
             "title": "Rejected messages",
             "description": format!(
                 "The fanout exchange `{REJECTED}` and the quorum queue of the same name. `recadero rejected` lists and \
-                 replays the messages."
+                 replays the messages. Recadero checks for these reasons, in this order:\n\n{}\n\n{DEAD_LETTERS}",
+                RejectReason::ALL.map(|reason| format!("- `{}`: {}", reason.as_str(), meaning(reason))).join("\n")
             ),
             "messages": refs("components/messages", &[REJECTED]),
             "bindings": {"amqp": {"is": "queue", "queue": queue, "bindingVersion": BINDING}},
@@ -183,12 +205,15 @@ fn event_message(description: &Description) -> Value {
         }],
         "x-amqp-properties": {
             "message_id": {
-                "description": "The event's id. It is ignored if the body has `event_id`.",
+                "description": "The event's id: 1 to 128 visible ASCII characters. It is ignored if the body has \
+                                `event_id`, because some clients fill in this property by themselves.",
                 "type": "string", "pattern": EVENT_ID_PATTERN,
             },
             "delivery_mode": {"const": 2},
             "content_encoding": {
-                "description": "Not needed. The body must be uncompressed UTF-8 without a byte order mark.",
+                "description": "Needed only for a body in raw `deflate`. Recadero recognises gzip and zlib by the \
+                                first bytes, and stops decompressing at the size limit for events. Receivers get the \
+                                plain JSON, without a byte order mark.",
                 "type": "string",
             },
         },
@@ -228,7 +253,8 @@ fn event_headers() -> Value {
         "properties": {
             WORKSPACE_HEADER: {
                 "description": "The workspace of the event. If there are several queues, all publishers of a workspace \
-                                must use the same type, string or integer.",
+                                must use the same type, string or integer, because RabbitMQ hashes the type with \
+                                the value. UTF-8 bytes are accepted too.",
                 "oneOf": [{"type": "string", "pattern": WORKSPACE_PATTERN}, {"type": "integer"}],
             },
             CONTACT_HEADER: {
@@ -258,6 +284,26 @@ fn rejected_message() -> Value {
             DETAIL_HEADER: "there is no header workspace_id",
         }}],
     })
+}
+
+fn meaning(reason: RejectReason) -> &'static str {
+    match reason {
+        RejectReason::InvalidProperties => "the properties are too large, malformed, or nested too deeply",
+        RejectReason::TooLarge => "the body is larger than `RECADERO_MAX_EVENT_BYTES`",
+        RejectReason::NotJson => "the body is not valid JSON; the detail has the cause and the byte, counted from 0",
+        RejectReason::NotAnObject => "the body is JSON, but not an object",
+        RejectReason::MissingWorkspaceId => "the message names no workspace",
+        RejectReason::InvalidWorkspaceId => "the workspace's id has invalid characters or an invalid length",
+        RejectReason::MissingEventId => "there is neither a `message_id` nor an `event_id`",
+        RejectReason::EventIdMismatch => "these two differ; only earlier releases reject that",
+        RejectReason::InvalidEventId => "the event's id has invalid characters or an invalid length",
+        RejectReason::EventTypeMismatch => "the body's `event_type` differs from the routing key",
+        RejectReason::UnknownEventType => "this installation does not accept the type",
+        RejectReason::MissingEventType => "a source's message has no text where its type should be",
+        RejectReason::MissingPayload => "a source's message has nothing where its payload should be",
+        RejectReason::IdConflict => "the id is known with other content, and `RECADERO_ID_CONFLICTS` is `reject`",
+        RejectReason::StoreError => "Redis keeps refusing this event while it accepts others",
+    }
 }
 
 fn rejected_headers() -> Value {
@@ -302,7 +348,8 @@ fn outcome_message(kind: NoticeKind) -> Value {
             ]
             .map(WarningReason::as_str);
             (
-                "The error quota is half used, a client certificate expires soon, events are dropped, or dropped events expire soon.",
+                "The error quota is half used, a client certificate expires soon, events are dropped, dropped events \
+                 expire soon, or the endpoint is behind.",
                 reasons.to_vec(),
             )
         }
@@ -335,7 +382,8 @@ fn audit_message() -> Value {
     json!({
         "name": NoticeKind::Audit.as_str(),
         "title": NoticeKind::Audit.as_str(),
-        "summary": "The audit log has a new entry. The routing key is `audit.` and the action.",
+        "summary": "The audit log has a new entry. The routing key is `audit.` and the action. Entries come in no \
+                    particular order, and may be left out while too many notices wait. `GET /v1/audit` has them all.",
         "contentType": "application/json",
         "payload": schema_ref("AuditEntry"),
         "bindings": message_binding(NoticeKind::Audit.as_str()),

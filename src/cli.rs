@@ -1,4 +1,4 @@
-//! The commands of the `recadero` binary (contract, section 7): one file each, and their shared error handling.
+//! The commands of the `recadero` binary: one file each, and their shared error handling.
 
 mod adopt;
 mod archive;
@@ -43,6 +43,9 @@ use crate::{command, dev};
 /// delivers them by HTTP POST, with retries, an error quota and signatures.
 ///
 /// Start with `recadero dev`: it runs the whole service on this machine and needs no other server.
+///
+/// The exit status is 0 for success, 1 for failure, and 2 for wrong usage or configuration. Warnings and progress go to
+/// stderr. The form of tables can change, so let programs read the output of `--json`.
 #[derive(Parser)]
 #[command(name = "recadero", version, max_term_width = 120)]
 struct Cli {

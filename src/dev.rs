@@ -92,9 +92,15 @@ pub struct Options {
     ///
     /// Requests need a token; without --admin-tokens, one is printed. Receivers on this machine are allowed, also over
     /// http://. E-mails are printed, and the archive has all events.
+    ///
+    /// The log is text, a key for tokens is made if there is none, and links use the address of the API. Health checks
+    /// and metrics are served only if RECADERO_OPS_ADDR is set. Variables for servers, the archive, traces, roles and
+    /// the egress proxy are named and ignored.
     #[arg(long)]
     empty: bool,
     /// File of workspaces and endpoints to begin with, as for `recadero endpoints apply`; requires --empty
+    ///
+    /// It is applied before the first request is answered. A mistake in it ends the command.
     #[arg(long, value_name = "FILE", requires = "empty")]
     endpoints: Option<PathBuf>,
     /// Address of the API and the console, by default 127.0.0.1:8080
@@ -103,6 +109,8 @@ pub struct Options {
     #[arg(long, value_name = "ADDR", value_parser = crate::input::flags::address)]
     http_addr: Option<SocketAddr>,
     /// Shorten all timeouts and delays, so that the endpoint of a broken receiver is disabled within a minute
+    ///
+    /// The timeout is 500 ms, retries follow after 1, 2 and 3 s, and the quota window is 2 minutes.
     #[arg(long)]
     fast: bool,
     /// Require new URLs to answer a challenge before they get events, as RECADERO_VERIFY_URLS does

@@ -2,6 +2,7 @@
 //!
 //! These macros replace those of the standard library, which would panic. Output that nobody reads is discarded, so a
 //! command finishes its work and has its usual exit status. One that never finishes waits for [`until_closed`].
+//! That stops `listen`, `archive export` and the demo, while `serve` and `dev --empty` keep running.
 //!
 //! Rejected: ending the process at once, as SIGPIPE does. That would stop a migration or a file of endpoints halfway.
 

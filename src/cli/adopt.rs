@@ -16,6 +16,7 @@ use recadero_core::store::journal::{ArchiveLink, JournalStore, LinkState};
 use recadero_redis::{Adoption, RedisStore, survey};
 
 use super::progress::Progress;
+use super::serve::{TAKES_ALL_OPTIONS, hide_unless_own_or_server};
 use super::serve::{refused, store_options};
 use crate::config::{ConfigError, ServeOptions, open_archive};
 
@@ -43,7 +44,8 @@ Examples:
 /// Events flow as soon as it is done. So first repeat the erasures, deletions and rotations that the data lacks; admin
 /// tokens work while the processes wait.
 #[derive(clap::Args, Clone)]
-#[command(after_help = EXAMPLES)]
+#[command(mut_args = hide_unless_own_or_server)]
+#[command(after_help = format!("{TAKES_ALL_OPTIONS}\n\n{EXAMPLES}"), after_long_help = EXAMPLES)]
 pub struct Options {
     #[command(flatten)]
     serve: ServeOptions,
@@ -51,6 +53,8 @@ pub struct Options {
     #[arg(long)]
     archive: bool,
     /// Adopt a Redis without any workspace; the events that wait in RabbitMQ are then discarded
+    ///
+    /// Without this flag, the command refuses such a Redis with the status 1.
     #[arg(long)]
     allow_empty: bool,
     /// Only mark the data as lost and revoke the tokens, so that events wait while you apply an export; adopt it afterwards

@@ -14,6 +14,9 @@ use super::serve::{refused, store_options};
 use crate::config::{ConfigError, StoreSettings, StoredDataOptions, open_archive};
 
 /// Export the history of events and attempts, or remove erased data from it
+///
+/// Both commands need the service's options for Redis, the keys and the archive. They fail if the archive is missing or
+/// belongs to another installation. They skip a damaged file, name it at the end, and exit with the status 1.
 #[derive(clap::Args, Clone)]
 pub struct Options {
     #[command(subcommand)]
@@ -32,6 +35,8 @@ enum Command {
 /// those that another key than the first has encrypted. It leaves files that exceed the retention to the service.
 ///
 /// The service continues to run. The command can be interrupted and run again.
+///
+/// The status is 1 if a partition's newest files are missing, until you accept their loss.
 #[derive(clap::Args, Clone)]
 #[command(after_help = "Examples:\n  recadero archive clean        With the variables of the service")]
 struct Clean {

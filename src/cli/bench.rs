@@ -1,6 +1,8 @@
 //! `recadero bench`: runs the separate program `recadero-bench`, which is installed next to this one.
 //!
 //! It is a separate program because only people who measure an installation need it.
+//!
+//! With `RECADERO_ARCHIVE_URL`, it archives under a prefix of its own, and deletes those files afterwards.
 
 use std::env;
 use std::ffi::OsString;

@@ -7,6 +7,7 @@ use recadero_core::clock::Clock;
 use recadero_core::observe::finding::{Finding, Severity};
 use url::Url;
 
+use super::serve::{TAKES_ALL_OPTIONS, hide_unless_own_or_server};
 use super::serve::{startup, store_options};
 use super::unknown_variables::{UnknownVariable, unknown_variables};
 use crate::config::{ConfigError, ServeOptions, Settings};
@@ -29,14 +30,21 @@ const PLACEHOLDERS: [(&str, &str); 2] =
 ///
 /// Prints one line for each finding, with what to do. The exit status is 0 if there are no problems, 1 if there are, and 2
 /// if the configuration is invalid. Warnings do not count.
+///
+/// A finding is `ok`, `skipped`, `warning` or `problem`. A role that works in no process is a problem, or a warning for
+/// the notifier. If no process runs at all, the roles are not checked. A length limit on a queue is a problem, or a
+/// warning if the queue uses `reject-publish`.
 #[derive(clap::Args, Clone)]
+#[command(mut_args = hide_unless_own_or_server, after_help = TAKES_ALL_OPTIONS, after_long_help = "")]
 pub struct Options {
     #[command(flatten)]
     serve: ServeOptions,
     /// URL to send a POST request with the body {} to, as a delivery would be sent; any response means that it arrived
     #[arg(long, value_name = "URL", value_parser = flags::Unrepeated(flags::url))]
     egress: Option<Url>,
-    /// URL of RabbitMQ's management API, for its policies [default: port 15672 of RabbitMQ's host; none for amqps]
+    /// URL of RabbitMQ's management API, for its policies; by default, port 15672 of RabbitMQ's host, except with amqps
+    ///
+    /// With an amqps URL, RabbitMQ's password is sent to the management API only if you pass this flag.
     #[arg(long, value_name = "URL", value_parser = flags::Unrepeated(flags::url))]
     management_url: Option<Url>,
     /// Check only the options and their files, and connect to no server

@@ -44,6 +44,10 @@ const FAULTS_SHOWN_MAX: usize = 50;
 const SECRET_FIELDS: [&str; 5] = ["secret", "previous_secret", "password", "client_secret", "headers"];
 
 /// List, enable and replay endpoints, or manage them as a YAML file
+///
+/// These commands call the API, and work within the scopes of the token. Their JSON is that of the API, with
+/// `workspace` added to each endpoint. If the service says that a list is incomplete, the status is 1. Times are
+/// written as for `recadero events`.
 #[derive(clap::Args, Clone)]
 pub struct Options {
     #[command(subcommand)]
@@ -62,7 +66,7 @@ enum Command {
     AllowRecovery(allow_recovery::Options),
 }
 
-/// Shown in the help and in `docs/guides/api.md`.
+/// Shown in the help.
 const FORMAT: &str = concat!(
     "Format of the file, with all fields:\n\n",
     include_str!("endpoints/example.yaml"),
@@ -77,6 +81,10 @@ const FORMAT: &str = concat!(
 /// endpoints are deleted; without the list, its endpoints do not change. Endpoints are matched by `external_id`, then by
 /// id, then by URL. The whole file is checked before anything changes. The secrets of new endpoints are printed, unless
 /// they are in the file. While the service waits for lost data, new endpoints get the ids that the file has.
+///
+/// A URL never matches an endpoint that has another external id. If the file omits an `external_id`, a `secret` or a
+/// `plan`, the current one stays. A `status` applies only to a new endpoint. A pattern can be a string that contains
+/// JSON, which `export` uses for very long numbers.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = FORMAT)]
 struct Apply {
@@ -95,6 +103,15 @@ struct Run {
     #[arg(long)]
     dry_run: bool,
     /// Print one line of JSON for each change, and nothing else
+    ///
+    /// Each line has `action`, `workspace` and `dry_run`. The action decides the other fields.
+    ///
+    /// `set_workspace` has `changes`, a list of texts for people, and `created`.
+    ///
+    /// `create_endpoint` has `url`, `endpoint`, `secret` and `verification_error`. The last three are null in a dry
+    /// run. A secret from the file is null too.
+    ///
+    /// `change_endpoint` has `endpoint` and `changes`. `delete_endpoint` has `endpoint` and `url`.
     #[arg(long)]
     json: bool,
 }
@@ -103,11 +120,17 @@ struct Run {
 ///
 /// The file contains the names of custom headers but not their values, which are secrets. Applying it keeps the current
 /// values. To move to another installation, use `--with-secrets`.
+///
+/// The file has no events, logs or URLs for notices. Another installation refuses expired client certificates, and
+/// assigns new ids, which receivers of `v2a` signatures must learn.
 #[derive(clap::Args, Clone)]
 struct Export {
     #[command(flatten)]
     api: Api,
     /// Include all secrets, header values and credentials, and which endpoints are disabled; the audit log records it
+    ///
+    /// It needs an admin token. An endpoint that was disabled automatically and has `recover` is exported as enabled,
+    /// so that it is tried again.
     #[arg(long)]
     with_secrets: bool,
 }
@@ -275,7 +298,7 @@ mod tests {
     const EXAMPLE: &str = include_str!("endpoints/example.yaml");
 
     #[test]
-    fn the_example_has_every_field_and_is_in_the_guide() {
+    fn the_example_has_every_field() {
         let file: File = Document::parse(EXAMPLE).and_then(|file| file.read()).expect("a valid file");
         // Fields with their default values are left out or empty.
         let Value::Object(workspace) = serde_json::to_value(&file.workspaces[0]).expect("JSON") else { panic!() };
@@ -285,7 +308,5 @@ mod tests {
             let is_default = value.is_null() || *value == "" || *value == (name == "keep_payloads");
             assert!(!is_default, "{name} has no example");
         }
-        let guide = include_str!("../../docs/guides/api.md");
-        assert!(guide.contains(&format!("```yaml\n{EXAMPLE}```")), "docs/guides/api.md has another example");
     }
 }

@@ -26,6 +26,12 @@ Examples:
   recadero events skip --workspace acme evt-1 --endpoint ep_…           Let the events behind it pass";
 
 /// Find the events of a workspace, and resend or skip one
+///
+/// These commands call the API, and work within the scopes of the token. If the service says that a list is incomplete,
+/// the status is 1.
+///
+/// A time is RFC 3339, a day, `today`, `yesterday`, `now`, or an age such as `2h`. A day stands for its beginning in
+/// UTC, so `--since yesterday --until today` is one whole day.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
@@ -40,15 +46,23 @@ enum Command {
     ///
     /// The payload needs the scope payloads:read. With --endpoint, it shows the attempts there, which needs that scope and
     /// no archive.
+    ///
+    /// The JSON adds the endpoint's current `url` and `endpoint_status` to each delivery. They are null if unknown.
     Show(Target),
     /// Send an event again, to all endpoints that it was routed to
     ///
     /// With --endpoint, only that one gets it, which needs no archive.
+    ///
+    /// The event can have been delivered, dropped or skipped. The status is 1 if it cannot be resent to one of the
+    /// endpoints.
     Resend(Target),
     /// Drop an event that keeps failing, so that the events behind it can be sent
     ///
     /// It is skipped at every endpoint where it is held or waits for a retry, and can be resent later. With --endpoint, it is
     /// skipped only there, which needs no archive.
+    ///
+    /// The reason of the drop is `discarded`. A disabled endpoint stays disabled. The status is 1 if the event is not
+    /// waiting, or cannot be skipped at one of its endpoints.
     Skip(Target),
 }
 

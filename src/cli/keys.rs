@@ -29,6 +29,8 @@ enum Command {
 /// interrupted and run again.
 ///
 /// When it is done, it names the keys that can be removed, and those that the archive still needs.
+///
+/// It fails if the archive is missing or belongs to another installation.
 #[derive(clap::Args, Clone)]
 struct Rotate {
     #[command(flatten)]

@@ -52,6 +52,9 @@ Examples:
 /// If a signature is invalid, the output says which mistake explains it. Answers 200 at once unless an option says
 /// otherwise, and confirms the URL if the service asks for it. Ctrl-C stops it.
 ///
+/// It goes by webhook-signature, or by X-Webhook-Signature if that header is absent. A batch is verified and forwarded
+/// whole, and each of its events is printed.
+///
 /// With --workspace, it opens no port. It follows the workspace's events through the API, and posts each to --forward like a
 /// delivery, signed with --secret or with a secret that it prints.
 #[derive(clap::Args, Clone, Debug)]
@@ -61,9 +64,14 @@ pub struct Options {
     #[arg(long, default_value = "127.0.0.1:3000", value_parser = flags::address)]
     addr: SocketAddr,
     /// Print one line of JSON for each request, or for each event of a batch
+    ///
+    /// An event's line has `event_id`, `event_type`, `sequence` and `body`. `batch` is the request's webhook-id, or
+    /// null for a single event.
     #[arg(long)]
     json: bool,
     /// Print and forward only events of this type, or of a wildcard such as order.*; repeat it, or use commas
+    ///
+    /// A batch passes if it contains such an event. Other requests are answered with 200.
     #[arg(long = "type", value_name = "TYPE", value_delimiter = ',', value_parser = Cleaned(event_type))]
     types: Vec<String>,
     /// Secret of the endpoint (whsec_…); without one, signatures are not verified
@@ -75,7 +83,8 @@ pub struct Options {
     secrets: Vec<String>,
     /// Custom signature to verify as well: github, stripe, shopify, svix, or its description
     ///
-    /// It decides whether a request verifies.
+    /// It decides whether a request verifies, unless webhook-signature shows that an old request is being replayed. You
+    /// need it if the secret has anything other than base64 after whsec_.
     #[arg(long, value_name = "SIGNATURE", env = "RECADERO_SIGNATURE", help_heading = SIGNATURES)]
     signature: Option<String>,
     /// Answer 401 to requests that do not verify
@@ -84,6 +93,8 @@ pub struct Options {
     /// URL of another receiver, which gets each verified request and whose answer is returned
     ///
     /// Requests that do not verify are answered with 401. Without --secret, all requests are passed on.
+    ///
+    /// A receiver on this machine needs no scheme: localhost:8000/webhooks.
     #[arg(long, value_name = "URL", conflicts_with = "status")]
     #[arg(value_parser = flags::Unrepeated(flags::receiver_url), help_heading = ANSWERS)]
     forward: Option<Url>,
@@ -98,6 +109,16 @@ pub struct Options {
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = delay, help_heading = ANSWERS)]
     delay: Duration,
     /// Workspace whose events to follow from now on, instead of listening on a port; the service must have an archive
+    ///
+    /// The workspace must keep payloads. If the archive keeps only routed events, the command warns. Requests have no
+    /// sequence number, and the subscriptions and settings of endpoints do not apply.
+    ///
+    /// Events come in order, one at a time. An event that gets an answer is not repeated, whatever the status. While
+    /// the receiver refuses connections or closes them at once, events wait. If it takes an event and closes the
+    /// connection without an answer, the event is repeated five times, and then printed with the error.
+    ///
+    /// After the computer has slept or the API was unavailable, the command continues with the next event. It warns
+    /// about events that the archive lacks, and exits when its token stops being valid.
     #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace), help_heading = FOLLOWING)]
     #[arg(requires = "api_token", conflicts_with_all = ["addr", "status", "delay", "reject_invalid"])]
     workspace: Option<WorkspaceId>,

@@ -12,6 +12,7 @@ use recadero_core::store::StoreError;
 use recadero_core::store::format::{FORMAT_NEWEST, MigrationStep};
 use recadero_redis::migrate::{Counts, Decisions, MemoryNeed, Migration, Plan, Progress};
 
+use super::serve::{TAKES_ALL_OPTIONS, hide_unless_own_or_server};
 use super::serve::{refused, store_options};
 use crate::config::ServeOptions;
 
@@ -33,8 +34,11 @@ Examples:
 ///
 /// From format 1: stop all processes first; events wait in RabbitMQ. The data is copied to new keys, and the old ones stay
 /// until --clean.
+///
+/// If two migrations run at once, the earlier one fails.
 #[derive(clap::Args, Clone)]
-#[command(after_help = EXAMPLES)]
+#[command(mut_args = hide_unless_own_or_server)]
+#[command(after_help = format!("{TAKES_ALL_OPTIONS}\n\n{EXAMPLES}"), after_long_help = EXAMPLES)]
 pub struct Options {
     /// Say what would be done and how much memory it needs, and change nothing
     #[arg(long)]

@@ -53,6 +53,8 @@ pub struct Options {
     /// Event type of the samples; without it, all types with a sample take turns
     ///
     /// It can be a standard type, one of --event-types-file, or with --api-url one that the service accepts.
+    ///
+    /// If the type has no sample, the event has only its type and id.
     #[arg(long = "type", value_name = "TYPE", conflicts_with = "file", help_heading = EVENTS)]
     #[arg(value_parser = Cleaned(clap::builder::StringValueParser::new()))]
     event_type: Option<String>,
@@ -76,6 +78,8 @@ pub struct Options {
     #[arg(long, help_heading = EVENTS)]
     check: bool,
     /// URL of the API, to publish over HTTP instead of to RabbitMQ
+    ///
+    /// Unlike other commands, this one does not read RECADERO_API_URL.
     // It has no variable: one that is set for `recadero endpoints` must not change where events go.
     #[arg(long = "api-url", visible_alias = "api", value_name = "URL")]
     #[arg(requires = "token", value_parser = flags::Unrepeated(flags::url), help_heading = HTTP)]

@@ -11,6 +11,13 @@ use crate::config::{Amqp, AmqpOptions};
 use crate::input::flags::Cleaned;
 
 /// List rejected messages, or publish them again
+///
+/// A listing reaches the first 1,000 messages. A replay also covers those beyond, and keeps their order. If something
+/// else reads the queue, either command waits up to six seconds, and then reads alongside it. It may then get only some
+/// messages, and their order can change, but none is lost.
+///
+/// RabbitMQ 4.2.6 and 4.3.0 show a queue's size only to users who may configure it. For other users, a replay takes at
+/// most 1,000 messages at a time, and there are no metrics of queues or expired events.
 #[derive(clap::Args, Clone)]
 pub struct Options {
     #[command(subcommand)]

@@ -1,4 +1,8 @@
 //! `recadero serve`: runs the service with RabbitMQ and Redis.
+//!
+//! Connections are named like `recadero-router+api@host`. In RabbitMQ, the name ends with the connection's purpose. In
+//! Redis, it ends with the newest format that the process knows, as in `/format-7`. Connections that are opened to
+//! Cluster nodes after a failover have no name.
 
 mod api_threads;
 pub(crate) mod startup;
@@ -69,6 +73,8 @@ const TRACES_GRACE: Duration = Duration::from_secs(2);
 /// reached, at startup or later, the service keeps trying.
 ///
 /// SIGTERM or Ctrl-C stops the service after the attempts in progress are finished; a second signal ends it at once.
+///
+/// An invalid option ends the process with status 2, and so does a storage format in Redis that it does not support.
 #[derive(clap::Args, Clone)]
 #[command(mut_args = hide_unless_first, after_help = MORE, after_long_help = "")]
 pub struct Options {
@@ -97,6 +103,19 @@ const MORE: &str = "These are the options of a first start. `recadero serve --he
 fn hide_unless_first(option: clap::Arg) -> clap::Arg {
     let is_first = option.get_long().is_some_and(|flag| FIRST_OPTIONS.contains(&flag));
     option.hide_short_help(!is_first)
+}
+
+/// The end of `-h` for the other commands that take the options of `serve`.
+pub(super) const TAKES_ALL_OPTIONS: &str = "It takes all options and variables of `serve`. `--help` lists them.";
+
+/// The options of `serve` that `-h` shows for those commands.
+const SERVER_OPTIONS: [&str; 3] = ["amqp-url", "redis-url", "archive-url"];
+
+/// Leaves the other options of `serve` out of `-h`. Unlike a command's own flags, they have variables.
+pub(super) fn hide_unless_own_or_server(option: clap::Arg) -> clap::Arg {
+    let is_own = option.get_env().is_none();
+    let is_server = option.get_long().is_some_and(|flag| SERVER_OPTIONS.contains(&flag));
+    option.hide_short_help(!is_own && !is_server)
 }
 
 /// Runs the service until a signal stops it.

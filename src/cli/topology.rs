@@ -8,6 +8,9 @@ use crate::config::{AmqpOptions, SourcesOptions};
 ///
 /// `recadero serve` declares them at startup. Use this command if the service's RabbitMQ user has no permission to
 /// configure, and set RECADERO_DECLARE=false for the service. It also binds the exchanges of sources.
+///
+/// If the exchange of a source cannot be bound, it warns and binds the others. If RabbitMQ's permissions do not allow
+/// checking an exchange or a queue, that is assumed to exist.
 #[derive(clap::Args, Clone)]
 pub struct Options {
     #[command(flatten)]

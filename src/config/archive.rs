@@ -21,6 +21,9 @@ const SECOND: Duration = Duration::from_secs(1);
 pub struct ArchiveOptions {
     /// Where the history of events and attempts is kept: s3://bucket/prefix with the usual AWS_* variables, or
     /// file:///folder on one machine. Without it, there is no archive
+    ///
+    /// Give all processes the same options for the archive. One without the URL warns and cannot read the archive, but
+    /// its records are archived too.
     #[arg(long, env = "RECADERO_ARCHIVE_URL", value_name = "URL", value_parser = Location::parse)]
     pub archive_url: Option<Location>,
     /// How long the archive keeps events and attempts
@@ -28,10 +31,12 @@ pub struct ArchiveOptions {
     #[arg(default_value = "30d", value_parser = duration(SECOND..=10 * YEAR + 3 * DAY))]
     pub archive_retention: Duration,
     /// Which events the archive keeps: those that an endpoint got, or also those that a subscription to * would have got
+    ///
+    /// An event that no endpoint got is kept only if the process that routes it has RECADERO_ARCHIVE_URL and all.
     #[arg(long, env = "RECADERO_ARCHIVE_EVENTS", value_name = "WHICH", default_value = "routed")]
     #[arg(value_parser = choice(&[("routed", ArchivedEvents::Routed), ("all", ArchivedEvents::All)]))]
     pub archive_events: ArchivedEvents,
-    /// How long records wait in Redis to share a file; a shorter time makes more requests to the storage
+    /// How long records wait in Redis to share a file, at most 90s; a shorter time makes more requests to the storage
     #[arg(long, env = "RECADERO_ARCHIVE_INTERVAL", value_name = "DURATION")]
     #[arg(default_value = "60s", value_parser = duration(SECOND..=90 * SECOND))]
     pub archive_interval: Duration,

@@ -3,6 +3,11 @@
 //! They are cleaned like the options. A process cannot change its own environment without `unsafe` code, so if a value needs
 //! cleaning, the program executes itself again with the cleaned one. It keeps its process id and its open files.
 //!
+//! They are `AWS_*`, `OTEL_*`, `SSL_CERT_FILE`, `SSL_CERT_DIR`, the variables for proxies, and `TOKIO_WORKER_THREADS`
+//! (1 to 1024). An invalid value for S3 or the threads ends the process with status 2 and the variable's name. An
+//! overridden variable is not checked, such as `AWS_DEFAULT_REGION` beside `AWS_REGION`. Another program that calls
+//! `command::main` gets the checks, but not the cleaning.
+//!
 //! Rejected: passing each cleaned value to its library. Several prefer the environment, or have no other way to get it.
 
 use std::env;

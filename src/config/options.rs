@@ -1,4 +1,4 @@
-//! The options of `recadero serve`, as defined in the contract, section 1. A test compares names and defaults.
+//! The options of `recadero serve`. Their comments are the help, from which `docs/generate` writes the reference.
 //!
 //! `hide_env_values` marks values that are or contain secrets. These can also be read from a file, and their parsers
 //! must not repeat them in errors.
@@ -79,6 +79,8 @@ pub struct Process {
     #[arg(default_value = "20s", value_parser = duration(Duration::ZERO..=HOUR))]
     pub shutdown_grace: Duration,
     /// Log level (off, error, warn, info, debug, trace), or levels of modules such as info,recadero=debug
+    ///
+    /// A filter that hides every line is refused.
     #[arg(long, env = "RECADERO_LOG", value_name = "FILTER", default_value = "info", value_parser = check::log_filter)]
     pub log: String,
     /// Log format; if it is unset and stderr is a terminal, text
@@ -87,6 +89,13 @@ pub struct Process {
     pub log_format: LogFormat,
     /// URL of the OpenTelemetry collector for traces; without it, nothing is traced. OpenTelemetry's other variables
     /// apply, too
+    ///
+    /// These are OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES, OTEL_TRACES_SAMPLER, OTEL_TRACES_SAMPLER_ARG,
+    /// `OTEL_BSP_*`, OTEL_TRACES_EXPORTER (otlp or none) and OTEL_SDK_DISABLED. The exporter takes ENDPOINT, HEADERS,
+    /// TIMEOUT, COMPRESSION, CERTIFICATE and PROTOCOL (only http/protobuf), each after the prefix `OTEL_EXPORTER_OTLP_`
+    /// or `OTEL_EXPORTER_OTLP_TRACES_`.
+    ///
+    /// An invalid endpoint is an error. Any other invalid or unsupported value is ignored with a warning.
     #[arg(long, env = "OTEL_EXPORTER_OTLP_ENDPOINT", hide_env_values = true, value_name = "URL")]
     #[arg(value_parser = |text: &str| Ok::<_, Infallible>(Sensitive::new(text)))]
     pub otel_exporter_otlp_endpoint: Option<Sensitive>,
@@ -97,6 +106,9 @@ pub struct Process {
 #[command(next_help_heading = "RabbitMQ")]
 pub struct RabbitMq {
     /// URL of RabbitMQ, amqp:// or amqps://, or the URLs of several nodes of its cluster, comma-separated
+    ///
+    /// The default virtual host is written `/%2f`. A URL that ends in `/` is refused, because it names a virtual host
+    /// with an empty name.
     #[arg(long, env = "RECADERO_AMQP_URL", hide_env_values = true, value_name = "URL")]
     #[arg(default_value = "amqp://127.0.0.1:5672/%2f")]
     pub amqp_url: AmqpUrl,
@@ -107,6 +119,10 @@ pub struct RabbitMq {
     #[arg(long, env = "RECADERO_AMQP_PASSWORD", hide_env_values = true, value_name = "TEXT")]
     pub amqp_password: Option<String>,
     /// Additional root certificates for RabbitMQ (PEM); not trusted for deliveries
+    ///
+    /// It needs an amqps URL, and also applies to the management API that `recadero doctor` asks. If only that API has
+    /// TLS, add the CA to a copy of the system's CA file, and name the copy in SSL_CERT_FILE. Do that for `recadero
+    /// doctor` alone, because the variable would also replace the roots for deliveries.
     #[arg(long, env = "RECADERO_AMQP_CA_FILE", value_name = "FILE", value_parser = check::certificates)]
     pub amqp_ca_file: Option<Pem>,
     /// Client certificate chain for RabbitMQ (PEM); requires the key as well
@@ -121,6 +137,9 @@ pub struct RabbitMq {
     pub amqp_exchange: String,
     /// Number of ordered queues that events are distributed over, by workspace; more than 1 requires RabbitMQ's
     /// consistent-hash exchange plugin
+    ///
+    /// They are quorum queues, named `recadero.events.0` and so on. Each has a single active consumer, which keeps its
+    /// events in order.
     #[arg(long, env = "RECADERO_AMQP_QUEUES", value_name = "COUNT")]
     #[arg(default_value = "1", value_parser = count::<u16>(1..=256))]
     pub amqp_queues: u16,
@@ -131,10 +150,17 @@ pub struct RabbitMq {
 #[command(next_help_heading = "RabbitMQ")]
 pub struct Intake {
     /// Declare missing exchanges and queues at startup; if false, only check them
+    ///
+    /// Routers also check the exchanges, queues and bindings every three seconds. They restore a deleted one within ten
+    /// seconds, and log `topology restored`. If they cannot or may not declare it, they log `topology incomplete` until
+    /// you run `recadero topology`. If false, only that command binds the exchanges of sources.
     #[arg(long, env = "RECADERO_DECLARE", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub declare: bool,
     /// Maximum number of unacknowledged events per router
+    ///
+    /// Workspaces take turns only among these events. A larger burst delays the other workspaces of its queue, because
+    /// their events stand behind it in RabbitMQ.
     #[arg(long, env = "RECADERO_AMQP_PREFETCH", value_name = "COUNT")]
     #[arg(default_value = "512", value_parser = count::<u16>(1..=65_535))]
     pub amqp_prefetch: u16,
@@ -196,6 +222,21 @@ pub struct Store {
     pub partitions: u16,
     /// What an event must have reached before it is acknowledged to RabbitMQ: auto (all replicas, if Redis has any),
     /// memory (Redis has answered), disk (fsynced) or replica (on one replica)
+    ///
+    /// With auto, a planned failover loses no acknowledged event, and no change that the API or the console has
+    /// confirmed. Recadero waits 5 s for a missing or lagging replica. It then continues without the replica, if a
+    /// majority of the Sentinels or of the Cluster's primaries confirm the primary, and none reports a failover. A
+    /// single server needs no confirmation. A server that refuses WAIT or INFO is used as with memory.
+    ///
+    /// With disk or replica, `serve` and `doctor` test the setting with one write. If the server does not support it,
+    /// `serve` exits with status 2. If only a replica is missing, it warns, and events stay in RabbitMQ.
+    ///
+    /// With disk, allow CONFIG GET and INFO, or else set `appendfsync always`. With `everysec`, some servers, such as
+    /// Valkey 9.1, confirm a write before the fsync. Recadero needs those commands to detect that and wait longer.
+    ///
+    /// With replica, an event also waits for the replica's disk if the primary supports WAITAOF, has `appendonly yes`,
+    /// and does not have `appendfsync no`. If that becomes true later, restart Recadero. Other changes of the server's
+    /// settings, and a new primary, take effect within 5 s. Changes through the API and the console wait as with auto.
     #[arg(long, env = "RECADERO_DURABILITY", value_name = "LEVEL", default_value = "auto")]
     #[arg(value_parser = choice(&[
         ("memory", Durability::Memory), ("disk", Durability::Disk),
@@ -204,10 +245,14 @@ pub struct Store {
     pub durability: Durability,
     /// Keys that encrypt secrets in Redis, <id>:<32 bytes in base64> (openssl rand -base64 32), comma-separated: the first
     /// encrypts, all decrypt
+    ///
+    /// An id has 1 to 32 characters of `A-Z a-z 0-9 . _ -`. The keys protect the URLs of endpoints and notices, custom
+    /// headers, credentials, client certificates and signing secrets. Without keys, nothing is encrypted. A process
+    /// with a missing or wrong key for stored data exits before it writes anything.
     #[arg(long, env = "RECADERO_ENCRYPTION_KEYS", hide_env_values = true, value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = EncryptionKey::parse)]
     pub encryption_keys: Vec<EncryptionKey>,
-    /// Encrypt event bodies and responses in Redis as well
+    /// Encrypt event bodies and responses in Redis as well, and the archive
     #[arg(long, env = "RECADERO_ENCRYPT_PAYLOADS", value_name = "BOOL")]
     #[arg(default_value = "false", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub encrypt_payloads: bool,
@@ -222,10 +267,19 @@ pub struct Api {
     #[arg(default_value = "0.0.0.0:8080", value_parser = check::address)]
     pub http_addr: SocketAddr,
     /// Address of /metrics, /healthz and /readyz; it has no authentication, so keep it private
+    ///
+    /// While a server is unreachable or refuses the credentials, the process is not ready, and /readyz shows the server
+    /// and the cause. `/readyz?role=api` answers for that role alone, and lists what other roles lack under `degraded`.
+    ///
+    /// While Redis has lost its data, the process stays ready, and lists `data` under `degraded`. A deliverer that
+    /// cannot poll some partitions lists `partitions` there.
     #[arg(long, env = "RECADERO_OPS_ADDR", value_name = "ADDR")]
     #[arg(default_value = "0.0.0.0:9464", value_parser = check::address)]
     pub ops_addr: SocketAddr,
     /// CIDRs of proxies in front of the API and the console whose X-Forwarded-For is trusted, such as 10.20.0.0/16
+    ///
+    /// Some limits apply per client address. For a connection from a trusted proxy, Recadero reads the header from the
+    /// right, and takes the first address that is not a trusted proxy.
     #[arg(long, env = "RECADERO_TRUSTED_PROXIES", value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::network)]
     pub trusted_proxies: Vec<IpNet>,
@@ -239,6 +293,10 @@ pub struct Api {
     #[arg(value_delimiter = ',', value_parser = check::secret)]
     pub token_keys: Vec<Sensitive>,
     /// Public URL of the console, for links in e-mails and `console_url`; with https, session cookies are secure
+    ///
+    /// It can have a path, which your proxy removes. Links, redirects, /docs and the `servers` of the OpenAPI document
+    /// include that path. Cookies are also secure if a trusted proxy sends `X-Forwarded-Proto: https`. The names of
+    /// secure cookies begin with `__Host-`.
     #[arg(long, env = "RECADERO_PUBLIC_URL", hide_env_values = true, value_name = "URL")]
     #[arg(value_parser = check::base_url)]
     pub public_url: Option<Url>,
@@ -249,6 +307,8 @@ pub struct Api {
 #[command(next_help_heading = "Console")]
 pub struct Console {
     /// Sites that may show the console in a frame, such as https://app.example.com
+    ///
+    /// A frame works only over https. Its cookie is partitioned by site, and does not affect other sessions.
     #[arg(long, env = "RECADERO_CONSOLE_EMBED_ORIGINS", value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::origin)]
     pub console_embed_origins: Vec<String>,
@@ -258,7 +318,7 @@ pub struct Console {
     /// Logo in the console's header
     #[arg(long, env = "RECADERO_CONSOLE_LOGO_URL", value_name = "URL", value_parser = check::web_url)]
     pub console_logo_url: Option<Url>,
-    /// Colour of links and buttons, such as #3b3bd6; it is adjusted where its contrast is too low
+    /// Colour of links and buttons in the console and in e-mails, such as #3b3bd6; it is adjusted where its contrast is too low
     #[arg(long, env = "RECADERO_CONSOLE_ACCENT", value_name = "COLOR")]
     pub console_accent: Option<AccentColor>,
     /// Colours of the console: auto (as the browser prefers), light or dark
@@ -270,10 +330,16 @@ pub struct Console {
     #[arg(value_parser = choice(&[("es-ES", Spanish::Spain), ("es-419", Spanish::LatinAmerica)]))]
     pub console_spanish: Spanish,
     /// Words of the console and of e-mails: messaging (contacts, conversations and plans) or general
+    ///
+    /// With general, the contact of an event is called its subject, and examples are about orders. No plan is named if
+    /// RECADERO_ENTITLED_PLANS is `*`. Fields of the API keep their names.
     #[arg(long, env = "RECADERO_CONSOLE_WORDING", value_name = "WORDING", default_value = "messaging")]
     #[arg(value_parser = choice(&[("messaging", Vocabulary::Messaging), ("general", Vocabulary::General)]))]
     pub console_wording: Vocabulary,
     /// Where users find webhooks in the platform, for e-mails and the sign-in page, such as "Developers → Webhooks"
+    ///
+    /// Both languages quote it. Without it, the wording messaging says "Settings → Integrations → Webhooks", and
+    /// general names no place.
     #[arg(long, env = "RECADERO_CONSOLE_MENU_PATH", value_name = "TEXT", value_parser = check::menu_path)]
     pub console_menu_path: Option<String>,
     /// Page of the platform that the console links back to
@@ -296,7 +362,7 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_TIMEOUT_MAX", value_name = "DURATION")]
     #[arg(value_parser = duration(MS..=Duration::from_secs(300)))]
     pub timeout_max: Option<Duration>,
-    /// Delays before the 2nd, 3rd, … attempt; after the last attempt the event is dropped
+    /// Delays before the 2nd, 3rd, … attempt; after the last attempt the event is dropped or held
     #[arg(long, env = "RECADERO_RETRY_DELAYS", value_name = "LIST")]
     #[arg(default_value = "30s,60s,90s", value_delimiter = ',', value_parser = duration(MS..=DAY))]
     pub retry_delays: Vec<Duration>,
@@ -309,6 +375,8 @@ pub struct Rules {
     #[arg(value_parser = super::parse::Success)]
     pub success: SuccessRule,
     /// Let each endpoint choose the statuses that count as delivered
+    ///
+    /// If false, an endpoint's own rule is refused, and stored ones are ignored.
     #[arg(long, env = "RECADERO_ENDPOINT_SUCCESS", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub endpoint_success: bool,
@@ -360,7 +428,7 @@ pub struct Rules {
     /// Header User-Agent of requests to endpoints, instead of Recadero's name and version
     #[arg(long, env = "RECADERO_USER_AGENT", value_name = "TEXT", value_parser = check::user_agent)]
     pub user_agent: Option<http::HeaderValue>,
-    /// Plans that include webhooks, or * for all
+    /// Plans that include webhooks, or * for every workspace, even one that was never set up
     #[arg(long, env = "RECADERO_ENTITLED_PLANS", value_name = "LIST")]
     #[arg(default_value = "advanced,enterprise", value_delimiter = ',', value_parser = check::entitled_plan)]
     pub entitled_plans: Vec<String>,
@@ -373,6 +441,13 @@ pub struct Rules {
     #[arg(value_delimiter = ',', value_parser = check::event_type)]
     pub extra_event_types: Vec<EventType>,
     /// What becomes of events of other types: reject, accept or ignore
+    ///
+    /// With accept, an event goes to the endpoints that subscribe to its type by name or wildcard. The type must be 1
+    /// to 128 characters of `A-Z a-z 0-9 . _ -`.
+    ///
+    /// With ignore, an event is acknowledged and discarded, even if it is invalid, unless a source needs its body to
+    /// find the type. Over HTTP, an otherwise valid event gets 202. `recadero doctor` and the console list up to 64
+    /// types that were ignored in the last day. If they show 16 or more for one exchange, there may be others.
     #[arg(long, env = "RECADERO_UNKNOWN_EVENT_TYPES", value_name = "RULE", default_value = "reject")]
     #[arg(value_parser = choice(&[
         ("reject", UnknownEventTypes::Reject), ("accept", UnknownEventTypes::Accept), ("ignore", UnknownEventTypes::Ignore),
@@ -389,10 +464,15 @@ pub struct Rules {
     #[arg(default_value = "262144", value_parser = size(1..=16 << 20))]
     pub max_event_bytes: u64,
     /// What becomes of an event whose id is known with other content: discard it, or reject it, which keeps it
+    ///
+    /// Recadero compares a short digest of the type and the delivered body. A discarded event is counted, and logged at
+    /// most once a minute per type. Over HTTP, the response is 202 with either rule.
     #[arg(long, env = "RECADERO_ID_CONFLICTS", value_name = "RULE", default_value = "discard")]
     #[arg(value_parser = choice(&[("discard", IdConflicts::Discard), ("reject", IdConflicts::Reject)]))]
     pub id_conflicts: IdConflicts,
     /// The minimum time for which an event id is remembered to detect duplicates
+    ///
+    /// An id is remembered at most a quarter longer. Each repeat restarts the time.
     #[arg(long, env = "RECADERO_DEDUPE_WINDOW", value_name = "DURATION")]
     #[arg(default_value = "1h", value_parser = duration(MS..=7 * DAY))]
     pub dedupe_window: Duration,
@@ -454,15 +534,25 @@ pub struct Limits {
     #[arg(default_value = "100000", value_parser = count::<u64>(1..=100_000_000))]
     pub backlog_max_events: u64,
     /// Maximum size of an endpoint's waiting and dropped events together
+    ///
+    /// Events count as they were published, before compression.
     #[arg(long, env = "RECADERO_BACKLOG_MAX_BYTES", value_name = "SIZE")]
     #[arg(default_value = "64MiB", value_parser = size(1..=1 << 40))]
     pub backlog_max_bytes: u64,
-    /// Let a backlog grow to fifty times these two limits while Redis has free memory. It needs a known memory limit
+    /// Let a backlog grow to fifty times its limits on events and bytes while Redis has free memory
+    ///
+    /// It needs the command INFO, storage format 7, and either maxmemory or RECADERO_REDIS_MAX_MEMORY. The age limit
+    /// and RECADERO_DROPPED_MAX_EVENTS stay the same. Restoring dropped events can borrow, but a replay cannot.
+    ///
+    /// A backlog that has borrowed keeps the larger limits until it is within the plain ones again, even if you turn
+    /// the option off.
     #[arg(long, env = "RECADERO_BACKLOG_BORROW", value_name = "BOOL")]
     #[arg(default_value = "false", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub backlog_borrow: bool,
     /// Memory limit of each Redis primary whose maxmemory is unset or hidden; near it, history is cut and then the largest
     /// backlogs are evicted, and at it the intake waits
+    ///
+    /// It needs the command INFO. Redis can exceed the limit by the events that arrive in a tenth of a second.
     #[arg(long, env = "RECADERO_REDIS_MAX_MEMORY", value_name = "SIZE", value_parser = size(1 << 20..=1 << 50))]
     pub redis_max_memory: Option<u64>,
     /// Evict the oldest events of endpoints whose own rate or receiver is too slow, if Redis would otherwise fill up and stop
@@ -471,6 +561,9 @@ pub struct Limits {
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub evict_behind: bool,
     /// Maximum time that an event waits
+    ///
+    /// An event whose delivery is in progress expires only once its endpoint is disabled or paused. A held event
+    /// therefore expires like any other.
     #[arg(long, env = "RECADERO_BACKLOG_MAX_AGE", value_name = "DURATION")]
     #[arg(default_value = "72h", value_parser = duration(MS..=YEAR))]
     pub backlog_max_age: Duration,
@@ -516,10 +609,12 @@ pub struct Deliveries {
     #[arg(default_value = "all", value_delimiter = ',', value_parser = check::port_or_all)]
     pub allow_ports: Vec<Option<u16>>,
     /// Name servers for endpoint hosts instead of those in /etc/resolv.conf, such as 10.0.0.2 or 127.0.0.1:5353
+    ///
+    /// Entries in /etc/hosts come first.
     #[arg(long, env = "RECADERO_NAME_SERVERS", value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::name_server)]
     pub name_servers: Vec<SocketAddr>,
-    /// Additional root certificates for deliveries (PEM)
+    /// Additional root certificates for deliveries, and for commands that call the API (PEM)
     #[arg(long, env = "RECADERO_CA_FILE", value_name = "FILE", value_parser = check::certificates)]
     pub ca_file: Option<Pem>,
     /// HTTP CONNECT proxy for deliveries, http://[user:password@]host:port; Recadero still resolves and checks the
@@ -538,7 +633,7 @@ pub struct Deliveries {
 #[command(next_help_heading = "E-mail")]
 pub struct Mail {
     /// SMTP server, smtp://user:password@host:587?tls=required (STARTTLS; also tls=opportunistic and tls=none) or smtps://host.
-    /// Without it, notices only go to the log, the console and AMQP
+    /// Without it, notices use only the other channels
     #[arg(long, env = "RECADERO_SMTP_URL", hide_env_values = true, value_name = "URL", value_parser = SmtpRelay::parse)]
     pub smtp_url: Option<SmtpRelay>,
     /// User for the SMTP server, if it is not in the URL; not percent-encoded

@@ -2,6 +2,9 @@
 //!
 //! They are often set for a whole cluster, for programs that support other values. So a value that is invalid here is ignored
 //! with a warning, as the specification requires. The SDK reads most of them itself, and would ignore it in silence.
+//!
+//! A timeout of 0 means an hour. An invalid endpoint is an error, unless the protocol is unsupported too: then the
+//! process starts and traces nothing.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;

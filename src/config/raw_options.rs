@@ -231,6 +231,9 @@ pub(super) fn arguments<T: Args>() -> Vec<Arg> {
             let (name, variable) = (file_flag(flag(&argument)), format!("{}_FILE", variable(&argument)));
             let help = argument.get_help().map(ToString::to_string).unwrap_or_default();
             argument = argument.help(format!("{help} [or from a file: {variable}]"));
+            if let Some(long_help) = argument.get_long_help().map(ToString::to_string) {
+                argument = argument.long_help(format!("{long_help} [or from a file: {variable}]"));
+            }
             let file = Arg::new(name.clone()).long(name).env(variable).value_name("FILE").hide(true);
             arguments.push(file.value_parser(clap::value_parser!(OsString)));
         }

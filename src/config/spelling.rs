@@ -1,4 +1,9 @@
 //! The ways to write the value of an option that mean the same, and those that are probably a mistake.
+//!
+//! Quotes around a value are removed, since `docker --env-file` keeps them. In user names, passwords, token keys and
+//! the console's name, they stay part of the value, with a warning. Admin tokens work with or without them.
+//!
+//! Spaces separate durations only if a unit repeats: `30s 60s 90s` is three durations, and `1m 30s` is one.
 
 use std::time::Duration;
 

@@ -1,4 +1,3 @@
-use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
 
@@ -76,30 +75,6 @@ fn durations_and_sizes_have_units() {
     );
     let size = |text| with(&[("backlog-max-bytes", text)]).expect("valid").policy.limits.backlog_bytes;
     assert_eq!(["262144", "512KiB", "64MiB", "2GiB"].map(size), [262_144, 512 << 10, 64 << 20, 2 << 30]);
-}
-
-#[test]
-fn names_and_defaults_match_the_contract() {
-    let contract = include_str!("../../docs/reference/configuration.md");
-    let mut promised = BTreeMap::new();
-    let mut previous = String::new();
-    for row in contract.lines().filter(|row| row.starts_with("| `RECADERO_") || row.starts_with("| `OTEL_")) {
-        let mut cells = row.split(" | ");
-        let names: Vec<_> = cells.next().expect("names").trim_start_matches("| ").split(" / ").collect();
-        let mut defaults = cells.next().expect("defaults").split(" / ");
-        for name in names {
-            let name = name.trim_matches('`');
-            // `_MAX_BYTES` after `RECADERO_BACKLOG_MAX_EVENTS` stands for `RECADERO_BACKLOG_MAX_BYTES`.
-            let name = match name.strip_prefix('_') {
-                Some(suffix) => format!("{}_{suffix}", previous.split("_MAX").next().expect("a prefix")),
-                None => name.to_owned(),
-            };
-            let default = defaults.next().unwrap_or("none");
-            promised.insert(name.clone(), (default != "none").then(|| default.trim_matches('`').to_owned()));
-            previous = name;
-        }
-    }
-    assert_eq!(definitions().map(|(_, variable, default)| (variable, default)).collect::<BTreeMap<_, _>>(), promised);
 }
 
 #[test]

@@ -3,6 +3,9 @@
 //! A value without quotes is what its field needs: `id: 007` is text. Where any value may stand, it is a number only if JSON
 //! would write it so, and `NO` is Norway. An error has the line and the field, and never a value.
 //!
+//! Forms like `.5` and `1_000` are numbers too, and only `true` and `false` are Booleans. Anchors and merge keys work.
+//! A name, description or use in a folded block loses its final line break.
+//!
 //! Rejected: the deserializer of serde-saphyr, of which only the parser is used. It guesses types by the rules of YAML 1.1,
 //! rounds long numbers, and shows the lines around an error, with their passwords.
 

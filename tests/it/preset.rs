@@ -136,6 +136,16 @@ async fn the_short_help_has_the_options_of_a_first_start() {
 }
 
 #[tokio::test]
+async fn commands_with_the_options_of_serve_have_a_short_help_and_accept_them_all() {
+    for (command, own_flag) in [("doctor", "--offline"), ("migrate", "--no-old-processes"), ("adopt", "--mark")] {
+        let (status, short) = run(&[command, "--quota-limit", "5", "-h"], &[]).await;
+        assert!(status == 0 && short.lines().count() < 48, "{short}");
+        assert!(short.contains(own_flag) && short.contains("--redis-url"), "{short}");
+        assert!(run(&[command, "--help"], &[]).await.1.contains("--quota-limit"));
+    }
+}
+
+#[tokio::test]
 async fn the_documents_have_no_empty_choice_and_no_built_in_type() {
     for command in ["openapi", "asyncapi"] {
         let (status, document) = run(&[command], &[("RECADERO_PRESET", "general")]).await;

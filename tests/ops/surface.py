@@ -158,7 +158,8 @@ def commands(*command):
 def metrics(tree):
     """Runs the service until it reports every metric of its contract."""
     documents = "".join(path.read_text(encoding="utf-8") for path in tree.glob("docs/**/*.md"))
-    table = documents.partition("| metric | labels |")[2].partition("\n\n")[0]
+    # The table's second column depends on the release.
+    table = "".join(re.findall(r"^\| metric \| (?:labels|type) \|.*\n((?:\|.*\n)+)", documents, re.M))
     names = [name for cell in re.findall(r"^\| ([^|]+)", table, re.M) for name in re.findall(r"`(\w+)`", cell)]
     assert names, f"{tree} has no table of metrics"
 

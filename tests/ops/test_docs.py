@@ -69,7 +69,7 @@ class Documents(unittest.TestCase):
             self.assertEqual(len(list(broken_links("docs/a.md", wrong, all_documents))), 1, wrong)
 
     def test_the_index_lists_every_document(self):
-        index = read("docs/README.md")
+        index = read("docs/SUMMARY.md")
         for path in documents():
             if path.startswith("docs/") and path not in ("docs/README.md", "docs/SUMMARY.md"):
                 self.assertIn(f"]({path.removeprefix('docs/')})", index)
@@ -81,15 +81,11 @@ class Documents(unittest.TestCase):
             _, _, anchor = rule["annotations"]["runbook_url"].partition("docs/runbook.md#")
             self.assertIn(anchor, anchors(read("docs/runbook.md")))
 
-    def test_the_runbook_lists_every_alert_with_its_summary(self):
-        rows = re.findall(r"^\| \[(\w+)\]\(#\w+\) \| (.+) \|$", read("docs/runbook.md"), re.M)
-        self.assertEqual(rows, [(rule["alert"], rule["annotations"]["summary"].rstrip(".")) for rule in alerts()])
-
     def test_the_table_of_lost_events_has_every_reason_for_a_drop_or_skip(self):
         table = "\n".join(re.findall(r"^\|.*", read("docs/operations/lost-events.md"), re.M))
         for metric in ("events_dropped_total", "events_skipped_total"):
-            sentence = read("docs/reference/metrics.md").partition(f"Reasons of `{metric}`:")[2].partition(".")[0]
-            reasons = re.findall(r"`\w+`", sentence)
+            row = read("docs/reference/metrics.md").partition(f"| `recadero_{metric}` |")[2].partition("\n")[0]
+            reasons = re.findall(r"`\w+`", row.partition("Label `reason`:")[2])
             self.assertTrue(reasons, metric)
             self.assertEqual([reason for reason in reasons if reason not in table], [], metric)
 
@@ -97,7 +93,7 @@ class Documents(unittest.TestCase):
         page = read("docs/operations/lost-events.md")
         self.assertEqual(set(re.findall(r"`(Recadero\w+)`", page)) - {rule["alert"] for rule in alerts()}, set())
         metrics = read("docs/reference/metrics.md")
-        self.assertEqual([name for name in re.findall(r"`\w+_total`", page) if name not in metrics], [])
+        self.assertEqual([name for name in re.findall(r"`(\w+_total)`", page) if f"`recadero_{name}`" not in metrics], [])
 
 
 if __name__ == "__main__":

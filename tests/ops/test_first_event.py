@@ -1,12 +1,13 @@
 """Pastes the commands of the README and the guides into a shell, on private servers or without any."""
 
+import collections
 import re
 import shlex
 import sys
 import unittest
 
-from project import TOP, read
-from servers import BINARY, Process, Site, until
+from project import read
+from servers import BINARY, COMPOSE, Process, Site, free_port, until
 
 # A reader waits until a program in the background is up, and takes longer than a second between two commands.
 PATIENCE = """
@@ -14,7 +15,11 @@ curl() {
     for _ in {1..100}; do command curl "$@" && return; command sleep 0.2; done
     return 1
 }
+await_port() {
+    until (: <"/dev/tcp/${1/://}") 2>/dev/null; do command sleep 0.1; done
+}
 """
+VERIFIED = r"  attempt 1  X-Webhook-Signature ok, webhook-signature ok\n"
 
 
 def blocks(text: str) -> list[str]:
@@ -33,97 +38,86 @@ def prepare(site: Site) -> list[str]:
     return ["set -euo pipefail", f"cd {shlex.quote(str(site.etc))}", "PATH=$PWD:$PATH", PATIENCE]
 
 
-class WithoutServers(unittest.TestCase):
-    def paste(self, commands, *expected):
-        """Runs the commands on other ports, until they have printed the expected patterns."""
-        site = Site(watched=False)
-        self.addCleanup(site.__exit__)
-        for default, name in (("8080", "api"), ("3000", "receiver"), ("8000", "prometheus")):
-            commands = commands.replace(f"127.0.0.1:{default}", f"127.0.0.1:{site.ports[name]}")
-        (site.etc / "commands.sh").write_text("\n".join([*prepare(site), commands, "wait"]))
-        environment = {"RECADERO_HTTP_ADDR": f"127.0.0.1:{site.ports['api']}"}
+def readme_script() -> str:
+    commands = first_commands()
+    commands.insert(3, "await_port 127.0.0.1:3000")
+    return "\n".join([*commands, ""])
+
+
+class Pasting(unittest.TestCase):
+    def paste(self, site: Site, commands: str, *expected: str, **environment: str) -> None:
+        """Runs the commands on other ports, until all have succeeded and have printed the expected patterns."""
+        ports = collections.defaultdict(free_port)
+        commands = re.sub(r"(?<=127\.0\.0\.1:)\d{4}\b", lambda port: str(ports[port[0]]), commands)
+        (site.etc / "commands.sh").write_text("\n".join([*prepare(site), commands, "echo the end", "wait"]))
+        environment["RECADERO_HTTP_ADDR"] = f"127.0.0.1:{ports['8080']}"
         # As in a slim image, there are no CA certificates.
         environment |= {"SSL_CERT_FILE": "/dev/null", "SSL_CERT_DIR": "/nonexistent"}
         shell = site.processes["shell"] = Process("shell", "bash", site.etc / "commands.sh", environment=environment)
         try:
-            until("the output", lambda: all(re.search(pattern, shell.printed()) for pattern in expected))
+            until("the output", lambda: all(re.search(pattern, shell.printed()) for pattern in (*expected, "the end")))
         except BaseException:
             site.print_logs()
             raise
 
-    def test_five_commands_of_the_readme_reach_a_delivery(self):
-        commands = first_commands()
-        self.assertEqual(len(commands), 5)
-        commands.insert(3, "until (: </dev/tcp/127.0.0.1/$port) 2>/dev/null; do sleep 0.1; done")
-        commands.insert(0, "address=127.0.0.1:3000; port=${address#*:}")
-        expected = r'order.paid  attempt 1  X-Webhook-Signature ok, webhook-signature ok\n.*"id":1234'
-        self.paste("\n".join(commands), expected)
+    def site(self) -> Site:
+        site = Site(watched=False)
+        self.addCleanup(site.__exit__)
+        return site
+
+
+class WithoutServers(Pasting):
+    def test_five_commands_of_the_readme_reach_a_delivery(self) -> None:
+        self.assertEqual(len(first_commands()), 5)
+        self.paste(self.site(), readme_script(), rf'order.paid{VERIFIED}.*"id":1234')
 
     def test_the_first_event_uses_the_program_that_the_demo_has_built(self) -> None:
         [profile] = re.findall(r"^cargo run --profile (\w+) -- dev", read("README.md"), re.M)
         self.assertIn(f"\n[profile.{profile}]\n", read("Cargo.toml"))
         self.assertIn(f'PATH="$PWD/target/{profile}:$PATH"', first_commands()[0])
 
-    def test_the_guide_to_development_works(self):
-        commands = "".join(blocks(read("docs/guides/development.md")))
-        self.paste(commands, "1 events published", r"acme +ep_\w+ +enabled", "listening to the events of acme")
+    def test_the_guide_to_development_works_in_a_fresh_shell_and_in_that_of_the_readme(self) -> None:
+        commands = "await_port 127.0.0.1:3001\n".join(blocks(read("docs/guides/development.md")))
+        expected = (rf"order.paid{VERIFIED}.*19\.90", r"acme +ep_\w+ +enabled", "listening to the events of acme")
+        for before in ("", readme_script()):
+            self.paste(self.site(), before + commands, *expected)
+
+    def test_the_guide_to_history_works(self) -> None:
+        self.paste(self.site(), "".join(blocks(read("docs/guides/history.md"))), r"order\.paid")
 
 
-class Guides(unittest.TestCase):
-    def test_no_command_of_the_guides_is_left_out(self):
-        for guide in ("api", "publishing"):
-            fences = re.findall(r"^```(\w*)$", read(f"docs/guides/{guide}.md"), re.M)
-            self.assertLessEqual(set(fences[::2]), {"sh", "yaml", "python"}, guide)
+class Publishing(Pasting):
+    GUIDE = read("docs/guides/publishing.md")
 
-    def test_the_guides_are_one_path_with_verified_signatures(self):
-        site = Site(watched=False)
-        self.addCleanup(site.__exit__)
-        site.start_rabbitmq()
-        site.start_redis()
-        until("RabbitMQ", lambda: "Server startup complete" in site.processes["rabbitmq"].printed())
-        until("Redis", lambda: "PONG" in site.redis("ping"))
+    def test_no_command_of_the_guide_is_left_out(self) -> None:
+        self.assertLessEqual(set(re.findall(r"^```(\w*)$", self.GUIDE, re.M)[::2]), {"sh", "python"})
 
-        # Only the addresses differ from a reader's machine.
-        addresses = ("RECADERO_AMQP_URL", "RECADERO_REDIS_URL", "RECADERO_HTTP_ADDR", "RECADERO_OPS_ADDR")
-        environment = {name: site.environment()[name] for name in addresses} | {"RECADERO_API_URL": site.url("api")}
-        (site.etc / "docs").symlink_to(TOP / "docs")
-        port, output = site.ports["receiver"], site.etc / "listener.log"
-        wait = {
-            "recadero dev": f"curl -sf {site.url('api', '/openapi.json')} >/dev/null",
-            "%?--empty": f"while command curl -s {site.url('ops', '/healthz')} >/dev/null; do sleep 0.1; done",
-            # The test event of the first guide has the same sample.
-            "endpoints apply -f -": f"samples=$(grep -c firstName {output})",
-            "recadero serve": f"curl -sf {site.url('ops', '/readyz')} >/dev/null",
-            "recadero listen": f"until (: </dev/tcp/127.0.0.1/{port}) 2>/dev/null; do sleep 0.1; done",
-            "recadero publish --workspace": f"until (($(grep -c firstName {output}) > samples)); do sleep 0.1; done",
-            '"event_id": "evt-1"': f'until grep -q "evt-1  " {output}; do sleep 0.1; done',
-            "evt-1/resend": f'until (($(grep -c "evt-1  " {output}) >= 2)); do sleep 0.1; done',
-            "dropped/evt-2/resend": f'until grep -q "evt-2  " {output}; do sleep 0.1; done',
-            "--file events.ndjson --workspace": f'until grep -q "file-1  " {output}; do sleep 0.1; done',
-            "$publisher": f'until grep -q "http-1  " {output}; do sleep 0.1; done',
-        }
-        script = prepare(site)
-        guides = blocks(read("docs/guides/api.md")) + blocks(read("docs/guides/publishing.md"))
-        for command in "".join(guides).replace("\\\n", "").splitlines():
-            command = command.replace("127.0.0.1:3000", f"127.0.0.1:{port}")
-            command = command.replace("127.0.0.1:3001", f"127.0.0.1:{site.ports['prometheus']}")
-            script.append(re.sub(r"^(recadero listen .*) &$", rf"\1 >>{output} &", command))
-            script.extend(line for part, line in wait.items() if part in command)
-        (site.etc / "commands.sh").write_text("\n".join([*script, "echo the end of the path", "wait"]))
-        shell = site.processes["shell"] = Process("shell", "bash", site.etc / "commands.sh", environment=environment)
-        try:
-            until("the end of the path", lambda: "the end of the path" in shell.printed())
-        except BaseException:
-            site.print_logs()
-            raise
+    def test_five_commands_reach_a_delivery_in_a_fresh_shell_and_in_that_of_the_readme(self) -> None:
+        first, _, *later = blocks(self.GUIDE)
+        commands = first.splitlines()
+        self.assertLessEqual(len(commands), 5)
+        commands.insert(3, "await_port 127.0.0.1:3002")
+        expected = (rf'order.paid{VERIFIED}.*"id":5678', rf"file-1  \S+{VERIFIED}", rf"http-1  \S+{VERIFIED}")
+        for before in ("", readme_script()):
+            site = self.site()
+            site.start_rabbitmq()
+            site.start_redis()
+            until("RabbitMQ", lambda site=site: "Server startup complete" in site.processes["rabbitmq"].printed())
+            # Only the addresses differ from a reader's machine.
+            names = ("RECADERO_AMQP_URL", "RECADERO_REDIS_URL", "RECADERO_OPS_ADDR")
+            addresses = [f"export {name}={site.environment()[name]}" for name in names]
+            self.paste(site, "\n".join([before, *addresses, *commands, *later]), *expected)
 
-        requests = re.findall(r"(\S+)  \S+  attempt \d+  (.*)", output.read_text())
-        verdicts = {re.sub(r" \(secrets? [^)]*\)", "", verdict) for _, verdict in requests}
-        self.assertEqual(verdicts, {"X-Webhook-Signature ok, webhook-signature ok"})
-        ids = [event for event, _ in requests]
-        self.assertLessEqual({"evt-1", "evt-2", "python-1", "python-3", "file-1", "http-1"}, set(ids))
-        self.assertTrue(any(event.startswith("test-") for event in ids), ids)
-        self.assertIn('"endpoints":1,"waiting_events":', shell.printed(), "the deletion comes last")
+    def test_the_commands_for_compose_reach_a_delivery_with_its_processes(self) -> None:
+        """Docker is not used: the site runs what the Compose file would."""
+        _, start, publish, show = blocks(self.GUIDE)[1].splitlines()
+        self.assertEqual([start.split()[-1], show.split()[-1]], ["demo", "receiver"])
+        self.assertEqual(set(COMPOSE["demo"]["depends_on"]), {"recadero", "receiver"})
+        with Site(watched=False) as site:
+            site.start_receiver()
+            site.setup_demo()
+            self.paste(site, publish.replace("docker compose exec -T recadero ", ""), **site.environment())
+            until("the delivery", lambda: "My first event" in site.processes["receiver"].printed())
 
 
 if __name__ == "__main__":

@@ -36,10 +36,7 @@ def contract(section):
 
 
 def contract_metrics():
-    rows = [row.split("|")[1] for row in contract("metrics").splitlines() if row.startswith("| `")]
-    names = {name for row in rows for name in re.findall(r"`(\w+)`", row)}
-    # Metrics of the process have the same names as those of other programs.
-    return {name if name.startswith("process_") else f"recadero_{name}" for name in names}
+    return set(re.findall(r"^\| `(\w+)`", contract("metrics"), re.M))
 
 
 def texts():
@@ -52,15 +49,14 @@ def texts():
     return {path: read(path) for path in listed if wanted.search(path) and (TOP / path).is_file()}
 
 
-class Options(unittest.TestCase):
-    def test_the_contract_lists_the_options_of_the_binary(self):
-        rows = "\n".join(row for row in contract("configuration").splitlines() if row.startswith("| `"))
-        names = "\n".join(row.split("|")[1] for row in rows.splitlines())
-        named = set(re.findall(r"`((?:RECADERO|OTEL)_\w+)`", names))
-        # `RECADERO_BACKLOG_MAX_EVENTS` / `_MAX_BYTES` / `_MAX_AGE`
-        named |= {f"RECADERO_BACKLOG{suffix}" for suffix in re.findall(r"`(_MAX_\w+)`", names)}
-        self.assertEqual(named, {variable for variable, _ in options().values()})
+class Reference(unittest.TestCase):
+    def test_the_generated_pages_are_up_to_date(self):
+        environment = {**os.environ, "RECADERO_BINARY": BINARY}
+        result = subprocess.run([TOP / "docs/generate", "--check"], env=environment, capture_output=True, text=True)
+        self.assertEqual(result.returncode, 0, result.stderr)
 
+
+class Options(unittest.TestCase):
     def test_the_chart_has_every_option_with_the_binarys_default(self):
         values = load(f"{CHART}/values.yaml")
         config, secrets = values["config"], values["secrets"]

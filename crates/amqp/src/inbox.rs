@@ -4,6 +4,9 @@
 //! connection is not read beyond the beginning of the next message, and further messages stay with RabbitMQ. The memory
 //! is therefore at most the limit and one message.
 //!
+//! The limit is 20 MiB, or 4 MiB per queue if that is more. In the router, decompression adds up to 32 MiB per queue,
+//! plus two events.
+//!
 //! Rejected: a lower prefetch. It counts messages, and quorum queues cannot change it for a running consumer.
 
 use std::collections::{HashMap, VecDeque};

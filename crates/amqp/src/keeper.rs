@@ -7,6 +7,10 @@
 //!   gone.
 //! - RabbitMQ returned a message of this process, because no queue took it.
 //!
+//! Other lost bindings are restored without a report. While one is missing, RabbitMQ confirms and discards events that
+//! are not `mandatory`. With several queues, the loss of a queue or of its binding moves workspaces to other queues,
+//! where new events can overtake waiting ones.
+//!
 //! Rejected: publishing a probe. The platform's own queues would receive it, and routers of older releases reject it.
 
 use std::collections::BTreeSet;

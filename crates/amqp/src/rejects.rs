@@ -1,6 +1,9 @@
 //! Lists and replays the rejected messages in RabbitMQ.
 //!
 //! Both handle a few messages at a time, so their memory does not depend on the contents of the queue.
+//!
+//! A listing has the first KiB of each body. A replayed message of a source goes to Recadero's own exchange with the
+//! header `recadero-source`, and is mapped again.
 
 use std::sync::Arc;
 use std::time::Duration;

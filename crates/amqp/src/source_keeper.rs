@@ -2,6 +2,10 @@
 //!
 //! AMQP cannot show a binding, and RabbitMQ 4.2 writes to its Raft log even for one that exists. So each check binds only a
 //! few keys again, in turn. All keys are bound at the start, and after a loss was found.
+//!
+//! An exchange that could not be bound is bound within ten seconds once that is possible. A single lost binding is back
+//! within ten seconds if the exchange has up to six keys, and otherwise within about five minutes. Events keep flowing
+//! meanwhile.
 
 use std::time::Duration;
 

@@ -2,6 +2,9 @@
 //!
 //! They trust the same roots as deliveries, know the same local names, have timeouts, and replace a dead connection. Their
 //! URLs come from the operator, so no address guard applies. Clippy forbids building a client anywhere else.
+//!
+//! The roots are the system's, or built-in ones if it has none. `localhost` and names such as `app.localhost` mean this
+//! machine, unless `/etc/hosts` lists them. `RECADERO_EGRESS_PROXY` does not apply.
 
 mod names;
 mod roots;

@@ -12,6 +12,9 @@
 //! messages, which works during an alarm too. RabbitMQ keeps them until [`REJECTED`](recadero_core::rejects::REJECTED) exists and has
 //! space. A message whose body was too large to keep is always dead-lettered, because only RabbitMQ has all of it.
 //!
+//! The held messages take at most a quarter of the prefetch. Those with the reason `store_error` wait only ten seconds.
+//! RabbitMQ retries a failed dead-lettering every three minutes.
+//!
 //! Rejected: always dead-lettering. Such messages lack the headers with the reason.
 
 use std::collections::VecDeque;

@@ -1,4 +1,4 @@
-//! The Prometheus metrics (contract, section 6), updated from telemetry events.
+//! The Prometheus metrics, updated from telemetry events. `docs/generate` writes their reference from the help texts.
 //!
 //! Series whose labels are known in advance start at 0. Otherwise, `rate()` would miss the first increase. Their
 //! handles are looked up once, so an event costs only a few atomic additions.
@@ -120,7 +120,12 @@ impl Metrics {
     pub fn new(types: &EventTypes) -> Self {
         let registry = Registry::new();
         let make = Factory(&registry);
-        let attempts = make.counters("delivery_attempts_total", "Finished attempts", &["outcome", "reason"]);
+        let attempts = make.counters(
+            "delivery_attempts_total",
+            "Finished attempts. A delivered batch counts once per event, a failed one once, and a split one not \
+                 at all",
+            &["outcome", "reason"],
+        );
         let durations = make.histograms(
             "delivery_attempt_duration_seconds",
             "Time from the start of an attempt to the status line or the failure",
@@ -129,14 +134,20 @@ impl Metrics {
         );
         let latency = make.histograms(
             "delivery_latency_seconds",
-            "Time from receiving an event to delivering it; queued: whether it had to wait for its receiver",
+            "Time from receiving an event to delivering it. If queued is true, it waited for an earlier event, a \
+                 retry or a disabled endpoint. Otherwise this is Recadero's own latency plus one response",
             &["queued"],
             &LATENCY_BUCKETS,
         );
-        let dropped = make.counters("events_dropped_total", "Events dropped without being delivered", &["reason"]);
+        let dropped = make.counters(
+            "events_dropped_total",
+            "Events dropped without being delivered. This includes waiting events that were evicted to free \
+                 memory",
+            &["reason"],
+        );
         let postponed = make.counters(
             "deliveries_postponed_total",
-            "Events returned to their lane without an attempt, for lack of a resource, the proxy or the name servers",
+            "Events returned to their lane without an attempt, for lack of a resource or in an egress outage",
             &["reason"],
         );
         let skipped = make.counters("events_skipped_total", "Events skipped without an attempt", &["reason"]);
@@ -148,7 +159,8 @@ impl Metrics {
         );
         let by_event_type = |name: &str, help: &str| ByEventType::new(&make, types, name, help);
         let metrics = Self {
-            received: by_event_type("events_received_total", "Valid events from RabbitMQ, counted when acknowledged"),
+            received: by_event_type("events_received_total", "Valid events from RabbitMQ, counted when acknowledged. In every metric, accepted events of unknown \
+                 types share the event_type unknown"),
             routed: by_event_type("events_routed_total", "Events stored in all of their lanes"),
             schema_mismatch: by_event_type(
                 "events_schema_mismatch_total",
@@ -211,19 +223,21 @@ impl Metrics {
             broker_connected: make.gauge("broker_connected", "1 while RabbitMQ is connected"),
             server_connected: make.gauges(
                 "server_connected",
-                "1 while the server is connected; for smtp, whether the last e-mail could be sent",
+                "1 while the server is connected. The server smtp appears with the first e-mail, and shows whether \
+                 the last one could be sent",
                 "server",
             ),
             backlog_events: make.gauges(
                 "backlog_events",
-                "Waiting events in the partitions of this process, by the status of their endpoint",
+                "Waiting events in the partitions of this process, by the status of their endpoint. It follows a \
+                 change of status within seconds, or minutes with 100,000 endpoints. Take the sum over processes",
                 "status",
             ),
             backlog_oldest: make
-                .register(Gauge::with_opts(options("backlog_oldest_age_seconds", "Age of the oldest waiting event"))),
+                .register(Gauge::with_opts(options("backlog_oldest_age_seconds", "Age of the oldest waiting event. Take the maximum over processes"))),
             backlog_oldest_enabled: make.register(Gauge::with_opts(options(
                 "backlog_oldest_enabled_age_seconds",
-                "Age of the oldest waiting event of an enabled endpoint",
+                "Age of the oldest waiting event of an enabled endpoint. Take the maximum over processes",
             ))),
             intake_stopped: make.gauges(
                 "intake_stopped",
@@ -232,19 +246,22 @@ impl Metrics {
             ),
             rejected_held: make
                 .gauge("events_rejected_held", "Rejected messages that cannot be published to recadero.rejected yet"),
-            endpoints: make.gauges("endpoints", "Endpoints in the partitions of this process", "status"),
+            endpoints: make.gauges("endpoints", "Endpoints in the partitions of this process. Take the sum over processes", "status"),
             endpoints_paced: make.gauge(
                 "endpoints_paced",
-                "Endpoints with events that wait because of their rate, or because they were just enabled",
+                "Endpoints with events that wait because of their rate, or because they were just enabled. Take the \
+                 sum over processes",
             ),
-            queue_messages: make.gauges("intake_queue_messages", "Messages that wait in a queue of RabbitMQ", "queue"),
+            queue_messages: make.gauges("intake_queue_messages", "Messages that wait in a queue of RabbitMQ. Take the maximum over processes", "queue"),
             queue_lag: make.register(GaugeVec::new(
-                options("intake_queue_lag_seconds", "How long the oldest message of a queue has waited, at least"),
+                options("intake_queue_lag_seconds", "How long the oldest message of a queue has waited, at least. Only the router that consumes the \
+                 queue knows it. Take the maximum over processes"),
                 &["queue"],
             )),
             requests: make.histograms(
                 "api_request_duration_seconds",
-                "Time until the API or the console began its response",
+                "Time until the API or the console began its response. The route is a template such as \
+                 /v1/workspaces/{workspace}, or other",
                 &["method", "route", "status"],
                 &REQUEST_BUCKETS,
             ),
@@ -254,7 +271,9 @@ impl Metrics {
             egress: EgressMetrics::new(&make),
             process: ProcessMetrics::new(&registry),
             role_processes: make.register(IntGaugeVec::new(
-                options("role_processes", "Processes of the installation with a role, by whether it works in them"),
+                options("role_processes", "Processes with a role that have reported to Redis in the last 10 s. A role is working if it reaches \
+                 its servers and looks for work; a router also needs a Redis that accepts its events. The state is \
+                 unknown only during an upgrade. Take the maximum over processes"),
                 &["role", "state"],
             )),
             freshness: Freshness::new(Clock::system()),

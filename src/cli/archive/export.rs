@@ -25,6 +25,24 @@ Examples:
 /// gap. The lines are not in the order of their times.
 ///
 /// Use the variables of the service for Redis, the keys and the archive. Reading the storage is enough.
+///
+/// An `event` has `workspace`, `event_id`, `event_type`, `received_at` and `payload`. It has one line, however many
+/// endpoints get it. The payload loses its line breaks, and is null if the workspace keeps no payloads.
+///
+/// An `attempt` has `workspace`, `endpoint`, and these fields of the API's attempts: `event_id`, `event_type`,
+/// `sequence`, `attempt`, `at`, `duration_ms`, `outcome`, `status`, `reason`, `response_excerpt`, `response_headers`,
+/// `detail`, `reconnected`, `dns_ms`, `tcp_ms`, `tls_ms`, `next_attempt_at`, `consequence`, `resend`, `test`, `batch`,
+/// `batch_events` and `split`. A skipped event is exported as an attempt.
+///
+/// A `drop` has `workspace`, `endpoint`, `event_id`, `event_type`, `sequence`, `reason` and `at`.
+///
+/// A `gap` says that records are missing, for example those of a damaged file. It has `partition`, `since`, `until` and
+/// `records`, which is their number or null. If you export with an empty Redis, the time before a partition's oldest
+/// file is a gap.
+///
+/// The status is 1 for a damaged file. It is also 1 if a missing file may hold records that you asked for, until you
+/// accept its loss. Other gaps do not change the status. The progress on stderr names the time after which records may
+/// not have reached the archive yet.
 #[derive(clap::Args, Clone)]
 #[command(after_help = EXAMPLES)]
 pub struct Options {

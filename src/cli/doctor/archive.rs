@@ -1,4 +1,8 @@
 //! Checks whose the archive is, and tries its storage.
+//!
+//! It writes, lists, reads and deletes two objects. One is uploaded in parts of 8 MiB, like a large file of the
+//! service. The bucket's versioning is a problem if a deleted version can be read, and a warning if the storage refuses
+//! that check.
 
 use std::sync::Arc;
 use std::time::Duration;

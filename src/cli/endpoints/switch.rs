@@ -39,12 +39,17 @@ pub struct Enable {
     /// Enable all that were disabled automatically since then: a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago
     ///
     /// It shows them first, and asks. Endpoints that a person has disabled stay disabled.
+    ///
+    /// If an endpoint cannot be enabled, the command continues with the others, and exits with the status 1. You can
+    /// run it again.
     #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = flags::time, conflicts_with = "endpoint")]
     disabled_since: Option<u64>,
     /// What becomes of the waiting events: deliver them, also restore the dropped ones (all), or discard them
     #[arg(long, default_value = "deliver", value_parser = ["deliver", "all", "discard"])]
     backlog: String,
     /// Do not ask
+    ///
+    /// Without a terminal to ask on, the command otherwise changes nothing, and exits with the status 2.
     #[arg(short, long)]
     yes: bool,
     /// Print one line of JSON for each endpoint that is enabled

@@ -1,4 +1,10 @@
 //! Chooses the event types whose samples are published.
+//!
+//! Without `--type`, each described type is published once, or the built-in ones if none is described. With `--api-url`
+//! and no file of types, these are the types that the service lists.
+//!
+//! The sample of a source's type does not pass through that source, so it arrives with `event_type` and `event_id`. If
+//! it already has another `event_type`, it is refused with `--type`, and otherwise skipped with a warning.
 
 use anyhow::{bail, ensure};
 use recadero_core::events::event_types::{Description, KNOWN_EVENT_TYPES};

@@ -1,5 +1,8 @@
 //! What `recadero serve` logs at the start, before it connects to any server: one line each for the version, the
 //! addresses and the limits, and warnings about what is probably a mistake.
+//!
+//! The start logs the version, roles, servers, limits and unknown `RECADERO_*` variables. The store adds a warning if
+//! Redis denies pub/sub on its prefix, `INFO` or `CONFIG GET`.
 
 use recadero_api::serve::{CONNECTIONS_MAX, OPS_CONNECTIONS_MAX};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};

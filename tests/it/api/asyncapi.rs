@@ -1,4 +1,4 @@
-//! The AsyncAPI document: it is valid, and agrees with the contract and the committed copy.
+//! The AsyncAPI document: it is valid, and has the names that publishers and consumers rely on.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -76,9 +76,8 @@ async fn the_document_describes_the_event_types_of_a_file_with_their_schemas() {
 }
 
 #[tokio::test]
-async fn the_document_agrees_with_the_contract() {
+async fn the_document_names_the_exchanges_and_the_event_types() {
     let document = document().await;
-    let contract = include_str!("../../../docs/reference/events.md");
     let strings = |list: &Value| -> Vec<String> {
         list.as_array().unwrap().iter().map(|word| word.as_str().unwrap().to_owned()).collect()
     };
@@ -93,39 +92,6 @@ async fn the_document_agrees_with_the_contract() {
         ["recadero.events", "recadero.rejected", "recadero.outcomes"]
     );
 
-    // The event types, the outcomes, and the reasons in the order of the contract.
     let event_types = strings(&document["channels"]["events"]["parameters"]["event_type"]["enum"]);
     assert_eq!(event_types.len(), KNOWN_EVENT_TYPES.len());
-    let kinds = strings(&document["channels"]["outcomes"]["parameters"]["type"]["enum"]);
-    let reasons =
-        strings(&document["components"]["schemas"]["RejectedHeaders"]["properties"]["recadero-reason"]["enum"]);
-    let mut position = 0;
-    for word in &reasons {
-        position += contract[position..]
-            .find(&format!("`{word}`"))
-            .unwrap_or_else(|| panic!("{word} is missing in the contract, or in another order"));
-    }
-    let api = include_str!("../../../docs/reference/audit-log.md");
-    let is_in_contract = |kind: &String| match kind.strip_prefix("audit.") {
-        Some(action) => api.contains(&format!("`{action}`")),
-        None => contract.contains(&format!("`{kind}`")),
-    };
-    assert!(kinds.iter().all(is_in_contract), "{kinds:?}");
-
-    // An outcome has the fields of the contract. Those marked with ? are optional.
-    let (_, fields) = contract.split_once("`{type, ").unwrap();
-    let fields = format!("type, {}", fields.split_once('}').unwrap().0);
-    let outcome = &document["components"]["schemas"]["Outcome"];
-    for field in fields.split(", ") {
-        let name = field.trim_end_matches('?');
-        assert!(outcome["properties"][name].is_object(), "{name}: {outcome}");
-        assert_eq!(outcome["required"].as_array().unwrap().contains(&json!(name)), name == field, "{field}");
-    }
-    assert_eq!(outcome["properties"].as_object().unwrap().len(), fields.split(", ").count());
-}
-
-#[tokio::test]
-async fn the_committed_document_is_up_to_date() {
-    let committed: Value = serde_json::from_str(include_str!("../../../docs/asyncapi.json")).unwrap();
-    assert!(committed == document().await, "update it: cargo run --bin recadero -- asyncapi >docs/asyncapi.json");
 }

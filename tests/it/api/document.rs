@@ -46,7 +46,7 @@ async fn run_python_program(program: &str, arguments: &[&str], directory: &std::
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn the_document_is_valid_and_has_every_route_of_the_contract() {
+async fn the_document_is_valid_and_its_operations_have_unique_ids() {
     let directory = tempfile::tempdir().unwrap();
     let mut document = String::new();
     for variables in [&[("RECADERO_EVENT_TYPES_FILE", EXAMPLE)][..], &[]] {
@@ -59,23 +59,6 @@ async fn the_document_is_valid_and_has_every_route_of_the_contract() {
 
     let document: Value = serde_json::from_str(&document).unwrap();
     let paths = document["paths"].as_object().unwrap();
-    let contract = include_str!("../../../docs/reference/api.md");
-    let cells = contract.lines().filter_map(|line| line.strip_prefix("| `")?.split(" | ").next());
-    let mut routes = 0;
-    for cell in cells {
-        for row in cell.split('`').filter(|text| text.contains('/')) {
-            let (methods, path) = row.split_once(" /").or_else(|| row.split_once(" …/")).unwrap();
-            let path = path.split(' ').next().unwrap();
-            for method in methods.split(", ") {
-                let matches = |known: &String| known[1..] == *path || known.ends_with(&format!("/{path}"));
-                let is_documented =
-                    paths.iter().any(|(known, item)| matches(known) && item.get(method.to_lowercase()).is_some());
-                assert!(is_documented, "{method} {path} is not in the document");
-                routes += 1;
-            }
-        }
-    }
-    assert!(routes >= 25, "{routes}");
     let operations = paths.values().flat_map(|item| item.as_object().unwrap().values());
     let mut ids: Vec<_> = operations.map(|operation| operation["operationId"].as_str().unwrap()).collect();
     let count = ids.len();

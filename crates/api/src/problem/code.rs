@@ -102,25 +102,7 @@ impl Code {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
-
-    #[test]
-    fn codes_and_statuses_match_the_contract() {
-        let contract = include_str!("../../../../docs/reference/api.md");
-        let listed = contract.split("\nCodes: ").nth(1).expect("the codes").split("\n\n").next().expect("their end");
-        let mut promised = BTreeMap::new();
-        for piece in listed.split(',') {
-            let words = piece.split('`').skip(1).step_by(2);
-            let numbers = piece.split(|c: char| !c.is_ascii_digit()).filter(|number| number.len() == 3);
-            let statuses: Vec<u16> = numbers.map(|number| number.parse().expect("three digits")).collect();
-            words.for_each(|word| assert_eq!(promised.insert(word, statuses.clone()), None, "{word} is listed twice"));
-        }
-        let statuses = |code: &Code| code.statuses().iter().map(StatusCode::as_u16).collect();
-        let actual: BTreeMap<_, Vec<_>> = Code::ALL.iter().map(|code| (code.as_str(), statuses(code))).collect();
-        assert_eq!(promised, actual);
-    }
 
     #[test]
     fn a_code_is_serialised_as_its_name() {

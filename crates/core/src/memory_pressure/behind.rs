@@ -3,6 +3,12 @@
 //! The rule asks how long the backlog would take if Recadero never made the endpoint wait. Time without a deliverer or a
 //! permit, postponed attempts and a gentle start are therefore not held against it.
 //!
+//! An endpoint is behind in any of these cases:
+//!
+//! - Its rate does not let it finish its backlog within a minute.
+//! - Its receiver is too slow for that, even at its best recent speed.
+//! - Most of its events wait in lanes whose last attempt has failed.
+//!
 //! Rejected: the age or the growth of the backlog. Neither says whose fault it is.
 
 use super::history::ROWS_FLOOR;

@@ -8,6 +8,14 @@
 //! one check is enough to evict. Each round of evictions takes events from several endpoints, because a shared body is
 //! freed only when no endpoint needs it.
 //!
+//! Under memory pressure, the workspace that has borrowed the most loses events first, until it is about level with the
+//! next. What counts are the bytes beyond the plain limits, as published and added up over its endpoints. Above 90 %,
+//! enough borrowed events to reach 85 % are evicted at once, and sometimes a little more. A burst can fill a small
+//! Redis before that is done; the intake then pauses with `store_full`, and resumes by itself.
+//!
+//! Each evicted event leaves a record of its drop, up to `RECADERO_LOG_EVENTS` per endpoint. These records are not
+//! evicted while anything is borrowed.
+//!
 //! Rejected: a limit that follows the free memory. One wrong reading would delete days of events.
 
 use std::collections::BTreeMap;

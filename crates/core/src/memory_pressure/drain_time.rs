@@ -5,6 +5,16 @@
 //! The drain time is one deadline for the whole store, which deliverers tell each other. A deadline for each endpoint
 //! would need a write whenever a lane is claimed late. Waiting for a permit does not count as our delay, because
 //! hanging receivers could then suspend evictions for good.
+//!
+//! It lasts four times as long as the delay: at least a minute, and at most an hour. These count as delays:
+//!
+//! - For 3 seconds or more, no deliverer has served the lanes that are ready to send.
+//! - Attempts were postponed for lack of file descriptors or socket memory. A lack of DNS lookups or of ports does not
+//!   count.
+//! - Attempts were postponed in an egress outage, unless most workspaces were still served.
+//!
+//! Disabled endpoints can lose events meanwhile. But a small workspace loses none while another has more than twice as
+//! much data waiting for endpoints that are behind.
 
 /// Each delay adds this many times its length. That suffices for an endpoint that usually works at 80 % of its speed.
 const DRAIN_FACTOR: u64 = 4;

@@ -1,4 +1,7 @@
 //! How the history of an endpoint is cut: its attempts log, its kept payloads, and the records of its drops.
+//!
+//! The largest logs lose their oldest rows first. Each endpoint keeps its last 5 rows, 5 older failures and 5 records
+//! of drops.
 
 /// The number of recent rows, of older failures and of records of drops that are never cut. Payloads have no floor: one
 /// for each lane could fill any store.

@@ -6,6 +6,17 @@
 //!
 //! History is cut by halving the number of rows in the largest logs. A cut counts rows, so what remains of a log does
 //! not depend on how a store counts bytes.
+//!
+//! The workspace with the most evictable data loses events first, until it is level with the next. The sizes are
+//! estimates, so this order is not exact. An endpoint is *inactive* if it is disabled or failing, or if the last
+//! attempt has failed in every lane with events.
+//!
+//! Events within the plain limits stay in these cases, and the intake waits if the store fills up:
+//!
+//! - Evicting them would not help. Above 80 %, all candidates together must bring the memory down to 75 %. Above 90 %,
+//!   that target is 85 %.
+//! - The endpoint is behind or postponed, but no other workspace has an endpoint and a plan with webhooks.
+//! - The endpoint is enabled, and the drain time has not ended.
 
 use std::collections::BTreeMap;
 

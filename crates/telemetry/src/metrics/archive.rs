@@ -23,17 +23,33 @@ impl ArchiveMetrics {
         for work in ArchiveWork::ALL {
             errors.with_label_values(&[work.as_str()]);
         }
-        let lag = options("archive_lag_seconds", "How long the oldest record has waited for the archive");
+        let lag = options(
+            "archive_lag_seconds",
+            "How long the oldest record has waited for the archive. Take the maximum over processes",
+        );
         Self {
-            waiting: make.gauge("archive_waiting_bytes", "Size of all records that wait in Redis for the archive"),
-            waiting_max: make.gauge("archive_waiting_max_bytes", "Size at which waiting records are evicted"),
+            waiting: make.gauge(
+                "archive_waiting_bytes",
+                "Size of all records that wait in Redis for the archive. Take the maximum over processes",
+            ),
+            waiting_max: make.gauge(
+                "archive_waiting_max_bytes",
+                "Size at which waiting records are evicted. Take the maximum over processes",
+            ),
             lag: make.register(Gauge::with_opts(lag)),
             stored: make.counter("archive_records_total", "Events, attempts and drops stored in the archive"),
             lost: make
                 .counter("archive_lost_records_total", "Records that were lost before they could reach the archive"),
             errors,
-            refused: make.gauge("archive_refused", "1 while the archive belongs to another store, or is missing"),
-            damaged: make.gauge("archive_damaged_files", "Files of the archive that this process cannot decode"),
+            refused: make.gauge(
+                "archive_refused",
+                "1 while the archive belongs to another store, or is missing. Take the maximum over processes",
+            ),
+            damaged: make.gauge(
+                "archive_damaged_files",
+                "Files of the archive that this process cannot decode. They count until they are restored or \
+                 deleted. Take the maximum over processes",
+            ),
         }
     }
 

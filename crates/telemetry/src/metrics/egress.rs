@@ -9,7 +9,8 @@ pub struct EgressMetrics(IntGaugeVec);
 
 impl EgressMetrics {
     pub fn new(make: &Factory<'_>) -> Self {
-        let help = "1 while this deliverer cannot reach receivers because of an outage on our side";
+        let help = "1 while this deliverer cannot reach receivers because of an outage on our side. It stays 1 after \
+                 the deliverer has left its lanes to the others";
         let metrics =
             Self(make.register(IntGaugeVec::new(options("egress_outage", help), &["reason", "stage", "cause"])));
         metrics.set(&[]);

@@ -1,4 +1,6 @@
 //! Metrics of the store's memory, and of what was deleted to free some.
+//!
+//! Together, the deliverers update the estimates of 32 endpoints per second, and of many more above 60 % of the limit.
 
 use prometheus::{Gauge, IntCounter, IntCounterVec, IntGaugeVec};
 use recadero_core::memory_pressure::forecast::FORECAST_MAX;
@@ -20,12 +22,15 @@ impl MemoryMetrics {
         let metrics = Self {
             bytes: make.gauges(
                 "store_memory_bytes",
-                "Memory of the store: used, the limit (max; 0 if there is none), and estimates of what it is used for",
+                "Memory of the store: used, the limit (max; 0 if there is none), and estimates of what it is used \
+                 for. The estimates leave out configuration, the audit log and buffers. The kind borrowed is the \
+                 part of waiting and dropped that is beyond the plain limits. Take the maximum over processes",
                 "kind",
             ),
             full_in: make.register(Gauge::with_opts(options(
                 "store_memory_full_in_seconds",
-                "Time until the store is full at the present rate, without history that can be cut; at most 30 days",
+                "Time until the store is full at the rate of the last ten minutes, without history that can be cut. \
+                 It is at most 30 days, even without growth or a limit. Take the minimum over processes",
             ))),
             overflowed: make.register(IntCounter::with_opts(options(
                 "dropped_overflow_total",

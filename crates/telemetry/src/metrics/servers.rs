@@ -17,19 +17,32 @@ pub struct ServerMetrics {
 
 impl ServerMetrics {
     pub fn new(make: &Factory<'_>) -> Self {
-        let durability_degraded =
-            make.gauges("durability_degraded", "1 while writes to Redis do not wait for a replica", "reason");
+        let durability_degraded = make.gauges(
+            "durability_degraded",
+            "1 while writes to Redis do not wait for a replica. A replica counts as missing until it returns, \
+                 for at most an hour",
+            "reason",
+        );
         for gap in DurabilityGap::ALL {
             durability_degraded.with_label_values(&[gap.as_str()]);
         }
         Self {
             with_priority: make
                 .counter("events_with_priority_total", "Events with a priority, by which RabbitMQ 4 reorders them"),
-            expired: make.counter("events_expired_total", "Messages whose expiration passed in a queue of RabbitMQ"),
-            rejected_queue: make.gauge("rejected_queue_messages", "Messages in the queue recadero.rejected"),
+            expired: make.counter(
+                "events_expired_total",
+                "Messages whose expiration passed in a queue of RabbitMQ. Every router counts those among the first \
+                 1,000 in recadero.rejected while that queue has no consumer, and again after a restart. Take the \
+                 maximum over processes",
+            ),
+            rejected_queue: make.gauge(
+                "rejected_queue_messages",
+                "Messages in the queue recadero.rejected. Take the maximum over processes",
+            ),
             topology_restored: make
                 .counter("topology_restored_total", "Lost exchanges, queues and bindings that were declared again"),
-            topology_missing: make.gauge("topology_missing", "1 while an exchange, queue or binding is missing"),
+            topology_missing: make
+                .gauge("topology_missing", "1 while an exchange, queue or binding is missing, even one of a source"),
             durability_degraded,
         }
     }

@@ -41,8 +41,11 @@ impl StoredDataMetrics {
                 "store_unknown_rows_total",
                 "Rows left out of lists, because a later release has written them",
             ),
-            setbacks: make
-                .counter("store_setbacks_total", "Times that a failover or a crash has undone the last writes"),
+            setbacks: make.counter(
+                "store_setbacks_total",
+                "Times that a failover or a crash has undone the last writes. Each process counts those that it \
+                 notices",
+            ),
             data_lost: make.gauge("store_data_lost", "1 while the store lacks its data, and events wait in RabbitMQ"),
             without_workspaces: make
                 .gauge("store_without_workspaces", "1 if events have arrived and the store has no workspace at all"),
@@ -53,7 +56,8 @@ impl StoredDataMetrics {
             ),
             gauges_incomplete: make.gauge(
                 "gauges_incomplete",
-                "1 while the gauges of backlogs, endpoints and memory lack a part of the store",
+                "1 while the gauges of backlogs, endpoints and memory are outdated, or lack a damaged or unreachable \
+                 part of the store. After a lost connection, it can stay 1 for minutes",
             ),
             clock_steps: make.counters(
                 "store_clock_steps_total",

@@ -34,31 +34,6 @@ fn value(metrics: &Metrics, series: &str) -> String {
 }
 
 #[test]
-fn the_metrics_are_those_of_the_contract() {
-    let contract = include_str!("../../../../docs/reference/metrics.md");
-    let rows = contract.lines().filter(|line| line.starts_with("| `"));
-    let names = rows.flat_map(|row| row.split(" | ").next().expect("names").split('`').skip(1).step_by(2));
-    let full_name = |name: &str| match name.starts_with("process_") {
-        true => name.to_owned(),
-        false => format!("recadero_{name}"),
-    };
-    let mut documented: Vec<_> = names.map(full_name).collect();
-    documented.sort();
-    let metrics = metrics();
-    // Series without known labels appear with their first value.
-    metrics.record(&TelemetryEvent::Queue { name: "recadero.events.0", ready: 0, lag: Duration::ZERO });
-    metrics.record(&TelemetryEvent::Request { method: "GET", route: "other", status: 404, duration: Duration::ZERO });
-    metrics.record(&TelemetryEvent::Census { census: Default::default() });
-    let rendered = text(&metrics);
-    let mut actual: Vec<_> = rendered
-        .lines()
-        .filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next().map(str::to_owned))
-        .collect();
-    actual.sort();
-    assert_eq!(actual, documented);
-}
-
-#[test]
 fn series_with_known_labels_start_at_0() {
     let metrics = metrics();
     for series in [
