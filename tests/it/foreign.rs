@@ -25,7 +25,7 @@ use crate::rig::until;
 use crate::service::{Service, TIMEOUT, metric};
 use crate::sources::{file, path};
 
-const GUIDE: &str = include_str!("../../docs/guides/frameworks.md");
+const GUIDE: &str = include_str!("../../docs/guides/sources.md");
 const TYPES: (&str, &str) = ("RECADERO_EXTRA_EVENT_TYPES", "order.placed,order.paid");
 
 fn gzip(body: &[u8]) -> Vec<u8> {

@@ -369,8 +369,10 @@ async fn publish_check_shows_what_the_messages_of_the_guide_would_become() {
         run(&["publish", "--check", "--file", path(&messages), "--sources-file", path(&sources)], &[TYPES]).await
     };
     let ready = "sources: [{exchange: cloud.events, format: cloudevents, workspace: {body: /tenant}}]";
-    let [own] = blocks("yaml").collect::<Vec<_>>()[..] else { panic!("a snippet is not tested") };
-    let (status, output) = check(own, blocks("json").next().unwrap()).await;
+    // The files that the guide's commands write. `foreign.rs` tests its sources for frameworks.
+    let files = GUIDE.split("<<'END'\n").skip(1).map(|rest| rest.split_once("END\n").unwrap().0);
+    let [own, messages] = files.collect::<Vec<_>>()[..] else { panic!("a snippet is not tested") };
+    let (status, output) = check(own, messages).await;
     assert!(status == 1 && output.contains(blocks("text").next().unwrap()), "{output}");
 
     let (status, output) = check(ready, r#"{"id":"1","type":"order.paid","tenant":"acme","data":{"a": 1}}"#).await;

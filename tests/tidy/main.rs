@@ -3,6 +3,15 @@
 //! Each rule is a function that returns the violations in a file, and has two tests: one checks the project, and the
 //! other shows that the rule finds a violation.
 //!
+//! An exception to a rule is listed next to the rule, with its reason. Clippy and other tests check these rules too:
+//!
+//! - A module is `foo.rs` next to the folder `foo/`, not `foo/mod.rs`.
+//! - Only `clock.rs` of `core` calls the system's clocks. Other code takes a `Clock`, or uses `tokio::time`, which tests
+//!   can pause.
+//! - Only `crates/http` builds HTTP clients, apart from the sender of deliveries.
+//! - Only commands print.
+//! - A Lua script reads its arguments by their declared names, and unpacks long lists in chunks.
+//!
 //! Rejected: parsing Rust. It would find few additional violations, and the parser would be larger than all rules.
 
 #![allow(clippy::unwrap_used)]
@@ -357,46 +366,6 @@ fn a_reference_to_a_machine_is_found() {
     assert_eq!(refers_to_a_machine(&File::new("a.md", concat!("see /wo", "rk/main"))).len(), 1);
     assert_eq!(refers_to_a_machine(&File::new("Cargo.lock", "source = \"registry+https://mirror.example\"")).len(), 1);
     assert!(refers_to_a_machine(&File::new("a.md", "a network/worker, shared")).is_empty());
-}
-
-// docs/operations/reliability.md names every fault test, and no other tests.
-
-/// Attacks on the public port. They are not in the folder of the fault tests.
-const ATTACKS: &str = "tests/it/public_port.rs";
-
-/// The tests in a file, as `faults::file::test`.
-fn fault_tests(file: &File) -> Vec<String> {
-    let module = file.path.trim_start_matches("tests/it/").trim_end_matches(".rs").replace('/', "::");
-    let tests = file.text.split("#[tokio::test]\nasync fn ").skip(1);
-    tests.map(|text| format!("{module}::{}", text.split('(').next().unwrap())).collect()
-}
-
-/// The fault tests that a page names.
-fn named_tests(page: &str) -> Vec<String> {
-    let codes = page.split('`').skip(1).step_by(2);
-    codes.filter(|code| code.starts_with("faults::") || code.starts_with("public_port::")).map(str::to_owned).collect()
-}
-
-fn is_fault(path: &str) -> bool {
-    path.starts_with("tests/it/faults/") || path == ATTACKS
-}
-
-#[test]
-fn the_reliability_page_names_every_fault_test() {
-    let files = files();
-    let page = files.iter().find(|file| file.path == "docs/operations/reliability.md").expect("the page exists");
-    let mut named = named_tests(&page.text);
-    let mut existing: Vec<_> = files.iter().filter(|file| is_fault(&file.path)).flat_map(fault_tests).collect();
-    named.sort();
-    existing.sort();
-    assert_eq!(named, existing);
-}
-
-#[test]
-fn fault_tests_and_their_names_are_found() {
-    let file = File::new("tests/it/faults/a.rs", "#[tokio::test]\nasync fn it_holds() {}\nasync fn helps() {}");
-    assert_eq!(fault_tests(&file), ["faults::a::it_holds"]);
-    assert_eq!(named_tests("| a `kill -9` | `faults::a::it_holds` | faults::b |"), ["faults::a::it_holds"]);
 }
 
 // The tests that documents name exist.

@@ -5,9 +5,9 @@
 //!
 //! # Repeated requests
 //!
-//! A request is sent a second time only if its reused connection ended before a response began (`repeat.rs`). The repeat uses a new connection and counts towards
-//! the same time limit, except that the wait on a silent connection does not count. The receiver may have read both
-//! requests, which at-least-once delivery allows.
+//! A request is sent a second time only if its reused connection ended before a response began (`repeat.rs`).
+//! The repeat uses a new connection and counts towards the same time limit, except that the wait on a silent
+//! connection does not count. The receiver may have read both requests, which at-least-once delivery allows.
 //!
 //! Nothing else sends a request twice:
 //!

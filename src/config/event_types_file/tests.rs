@@ -50,6 +50,8 @@ fn a_file_can_replace_the_built_in_types_and_keep_some() {
 #[test]
 fn the_yaml_in_the_guide_is_valid() {
     let guide = include_str!("../../../docs/guides/event-types.md");
+    // The first file is written by a shell command.
+    let guide = guide.replace("<<'END'", "```yaml").replace("\nEND\n", "\n```");
     let blocks: Vec<_> = guide.split("```yaml\n").skip(1).map(|rest| rest.split("```").next()).collect();
     assert_eq!(blocks.len(), 4);
     for block in blocks.into_iter().flatten() {

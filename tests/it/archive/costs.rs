@@ -130,7 +130,7 @@ async fn requests_per_day(workspaces: u64, days: u64) -> Vec<usize> {
 
 #[tokio::test(start_paused = true)]
 async fn the_requests_of_a_day_grow_neither_with_workspaces_nor_with_days() {
-    // docs/operations/sizing.md has this number.
+    // docs/operations/sizing.md has this number for 64 partitions.
     const EXPECTED: usize = 6_000;
     for workspaces in [100, 1_000] {
         for requests in requests_per_day(workspaces, 3).await {

@@ -1,4 +1,4 @@
-"""Publishes with the SDK of CloudEvents and with Celery, to the exchanges of docs/guides/frameworks.md."""
+"""Publishes with the SDK of CloudEvents and with Celery, to the exchanges of docs/guides/sources.md."""
 
 import sys
 

@@ -1,5 +1,5 @@
 <?php
-// Publishes with Symfony Messenger and its JSON serializer, to the exchange of docs/guides/frameworks.md.
+// Publishes with Symfony Messenger and its JSON serializer, to the exchange of docs/guides/sources.md.
 
 namespace App\Message;
 

@@ -15,7 +15,8 @@ const DELIVERED_WITHIN_MS: u64 = 60_000;
 /// The longest wait for a retry, or that a receiver can ask for.
 const WAIT_MS_MAX: u64 = 100_000;
 
-/// After a fault of the service, a full store evicts nothing for four times the delay, and the intake waits. No fault of these histories delays a lane by more than 25 s.
+/// After a fault of the service, a full store evicts nothing for four times the delay, and the intake waits.
+/// No fault of these histories delays a lane by more than 25 s.
 const DRAIN_TIME_MS_MAX: u64 = 100_000;
 
 /// The small workspace, which has one endpoint. Times are in milliseconds.
