@@ -2,6 +2,9 @@
 //!
 //! It runs the same code as `serve` with an in-memory store and broker. It adds a demo workspace, sample events,
 //! receivers, and a report of what happens on the terminal. With `--empty`, it adds none of these.
+//!
+//! The demo gives every visitor a session, so it answers only to loopback names, and refuses changes from other
+//! origins.
 
 mod console;
 mod curl;

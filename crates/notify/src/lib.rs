@@ -13,8 +13,10 @@
 //!   relaying. Other SMTP errors are retried for the recipients that lack the e-mail.
 //! - Without a final SMTP reply in time, the e-mail is sent once more, and then given up.
 //!
-//! Rejected: sending from the task that disables the endpoint, because a crash would silence it
-//! (docs/design.md#notices).
+//! An unavailable channel pauses for up to a minute. Notices are leased for a minute, so a notifier cannot wait RFC
+//! 5321's ten minutes for a mail server's final reply. E-mails show no URL queries, headers or secrets.
+//!
+//! Rejected: sending from the task that disables the endpoint, because a crash would silence it.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

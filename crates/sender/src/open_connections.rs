@@ -1,4 +1,4 @@
-//! Decides when the connections of a process are closed (`docs/design.md#kept-connections`).
+//! Decides when the connections of a process are closed.
 //!
 //! One task looks at all connections a few times per second, whichever pool they are in. A request on a kept connection
 //! therefore needs no timer of its own, and takes no lock that other connections share.
@@ -10,6 +10,20 @@
 //! - up to a second less than a connection had been idle that the host has recently closed
 //! - 4 s behind an egress proxy, before a body of over 16 KiB, or after a request to the host has ended without a 2xx
 //! - 0.5 s if the server seems to serve one connection at a time
+//!
+//! A new HTTPS connection costs as much as several requests, and most endpoints get events rarely. Connections are
+//! therefore kept for up to 50 s, below the 60 s of many load balancers. hyper's pool cannot do this job, because it
+//! has one timeout for all hosts and no total bound.
+//!
+//! `TCP_USER_TIMEOUT` notices a dead connection, since a kernel acknowledges however slow its application is. In three
+//! cases, connections are kept for less time:
+//!
+//! - A large body does not fit into the receiver's buffer, so a live receiver that reads it late looks dead too. Such
+//!   requests go without that timeout, and only on recently used connections. `TCP_INFO` tells the two apart, but needs
+//!   unsafe code.
+//! - An egress proxy acknowledges data even if it cannot pass it on, so the timeout notices nothing.
+//! - An idle connection blocks a server that serves one at a time. A process cannot notice that its idle connection
+//!   blocks another process, so it recognises such servers by their `Server` header.
 
 use std::collections::HashMap;
 use std::mem;

@@ -5,14 +5,15 @@
 //! read the request. It may therefore get the event twice, with the same `webhook-id`, which at-least-once delivery
 //! allows.
 //!
-//! See `docs/design.md#repeats-on-reused-connections`.
-//!
 //! A request is repeated if its reused connection ends before the response begins, or has died silently. It is also
 //! repeated after a 408 over HTTP/1.1, if the connection was idle for at least 0.7 s. It is not repeated after a
 //! timeout, on a new connection, or if `GOAWAY` or `RST_STREAM` leaves open whether it was processed.
 //!
 //! A connection has died silently if TCP gets no acknowledgement within about a second. A slow application does not
 //! cause that, and the wait does not count towards the timeout. Bodies of over 16 KiB have no such check.
+//!
+//! Counting a closed idle connection as a failure would disable working receivers on uWSGI and gunicorn. Connections
+//! record whether they were reused and whether a response began, because hyper tells neither.
 
 use std::error::Error;
 use std::time::Duration;

@@ -3,7 +3,8 @@
 //! Series whose labels are known in advance start at 0. Otherwise, `rate()` would miss the first increase. Their
 //! handles are looked up once, so an event costs only a few atomic additions.
 //!
-//! Rejected: the `metrics` facade with global macros. See `docs/design.md#telemetry`.
+//! Rejected: the `metrics` facade with global macros. It would look up a series each time, and has one registry where
+//! each test needs its own.
 
 mod archive;
 mod buckets;

@@ -18,6 +18,12 @@
 //! recovery are batches of one. Erased and unsubscribed events are left out, and count as skipped once the batch is
 //! delivered. Neither the backlog limits nor a discard remove the events of a batch in flight.
 //!
+//! Batches are halved because a receiver cannot say which event it refuses, and firewalls and proxies refuse large
+//! requests with any status. Halving 1,000 events down to one would take ten requests. With at most two splits in a
+//! row, an outage costs only two more requests. A split is no evidence of an outage, because all lanes meet a limit on
+//! size at once. The store keeps the reduced size, because another process may send the next batch. It does not record
+//! the batch's members.
+//!
 //! Rejected: retrying and dropping a batch as a whole. One bad event would take all others with it.
 
 use std::fmt;

@@ -15,6 +15,12 @@
 //!
 //! If the last attempt of a held event also exceeds the quota or gets 410, the endpoint is disabled as `quota` or
 //! `gone`. The event is held all the same.
+//!
+//! Failures that overlap count once. Each attempt notes how many failures its endpoint had when it began, and counts
+//! only if that number is unchanged. So clocks and the order of commits do not matter.
+//!
+//! Rejected: counting one failure per second. A crash of the receiver would cost more or less, depending on its
+//! timeouts.
 
 use std::collections::VecDeque;
 

@@ -10,8 +10,8 @@
 //! progress ends normally. An event that waits for a retry is skipped before that is due. Nothing is skipped while the
 //! endpoint is disabled or paused.
 //!
-//! Rejected: removing waiting events when the subscriptions change. See
-//! `docs/design.md#changed-subscriptions`.
+//! Rejected: removing waiting events when the subscriptions change. That would take time in proportion to the backlog,
+//! and could not be undone.
 
 use serde::{Deserialize, Serialize};
 

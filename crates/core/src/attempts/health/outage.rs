@@ -17,6 +17,10 @@
 //! An endpoint with one lane has nothing to compare. It is shown as failing after `connect`, `dns`, `tls`, `timeout`,
 //! `protocol` and `auth`, and after the statuses 408, 425, 429, 502, 503 and 504.
 //!
+//! If 64 lanes retried alone, a receiver's short restart would exceed the quota. Charging one lane at a time has a
+//! price if bad events fail in several lanes at once: some must wait for the others before they use their attempts, so
+//! they are dropped later.
+//!
 //! Rejected: holding all lanes after the first failure until a witness has delivered. Each retry of one bad event would
 //! interrupt a busy endpoint.
 
