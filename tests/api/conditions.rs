@@ -112,11 +112,9 @@ async fn a_condition_on_an_unknown_path_is_saved_with_a_warning(kind: StoreKind)
 
 async fn every_documented_condition_matches_the_sample_of_its_type(kind: StoreKind) {
     let mut examples = Vec::<Value>::new();
-    for text in [include_str!("../../docs/guides/receiving.md"), include_str!("../../docs/reference/subscriptions.md")]
-    {
-        let line = text.lines().find(|line| line.starts_with(r#"{"message.received""#)).unwrap();
-        examples.push(serde_json::from_str(line).unwrap());
-    }
+    let guide = include_str!("../../docs/guides/endpoint-settings.md");
+    let line = guide.lines().find(|line| line.starts_with(r#"{"message.received""#)).unwrap();
+    examples.push(serde_json::from_str(line).unwrap());
     let file: Value = serde_saphyr::from_str(include_str!("../../src/cli/endpoints/example.yaml")).unwrap();
     examples.push(file["workspaces"][0]["endpoints"][0]["conditions"].clone());
     let schemas = &Service::start(kind).await.get("/openapi.json").await.body["components"]["schemas"];

@@ -70,7 +70,7 @@ class Site(unittest.TestCase):
 
     def test_the_search_knows_the_sections(self):
         (index,) = self.site.glob("searchindex*.js")
-        self.assertIn("reference/quota.html#automatic-recovery", index.read_text())
+        self.assertIn("guides/failures.html#automatic-recovery", index.read_text())
 
 
 if __name__ == "__main__":

@@ -143,7 +143,7 @@ async fn over_http_1_header_names_are_written_as_in_the_contract() {
         );
     }
     assert_eq!(requests.len(), 2);
-    let contract = include_str!("../../docs/reference/deliveries.md");
+    let contract = include_str!("../../docs/guides/receiving.md");
     for name in header_names::SET_BY_RECADERO {
         let written = requests[0].split("\r\n").find_map(|line| {
             let (written, _) = line.split_once(": ")?;
