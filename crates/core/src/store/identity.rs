@@ -12,6 +12,10 @@
 //!
 //! The first jump adds many billions. Each later one adds up to 10,000 for every second since the previous jump.
 //!
+//! While data is marked, a workspace token can publish only at a process that has checked that workspace's tokens
+//! before. Others cannot know whether it was revoked, and answer 503. A setback leaves tokens valid. If it has undone a
+//! revocation, processes that saw the revocation refuse the new tokens of other processes until it is repeated.
+//!
 //! Rejected:
 //!
 //! - A mark in RabbitMQ. Deliverers and the API work without it.
