@@ -1,4 +1,7 @@
-//! Other people's messages and settings keep their meaning: ids, bodies and types (contract, section 2).
+//! Other people's messages and settings keep their meaning: ids, bodies and types.
+//!
+//! The sources are those of the guide. CloudEvents, NestJS, Symfony and Celery publish with their own libraries. For
+//! Spring, MassTransit and Debezium, the tests write messages in the documented form.
 
 mod libraries;
 mod settings;
@@ -22,7 +25,7 @@ use crate::rig::until;
 use crate::service::{Service, TIMEOUT, metric};
 use crate::sources::{file, path};
 
-const GUIDE: &str = include_str!("../../docs/guides/frameworks.md");
+const GUIDE: &str = include_str!("../../docs/guides/sources.md");
 const TYPES: (&str, &str) = ("RECADERO_EXTRA_EVENT_TYPES", "order.placed,order.paid");
 
 fn gzip(body: &[u8]) -> Vec<u8> {

@@ -17,7 +17,7 @@
 //!
 //! # What is checked
 //!
-//! [`check::Invariant`] lists the invariants, each with its section of `docs/reference/contract.md`. Two other tests
+//! [`check::Invariant`] lists the invariants. Two other tests
 //! use the same simulations:
 //!
 //! - [`mutations`] switches on the deliberate [`bugs`] one by one. Each must violate an invariant.
@@ -34,6 +34,9 @@
 //! ```
 //!
 //! With `RECADERO_SIM_PROFILE=Archive`, both use that profile. Record such a seed as `Archive:17`.
+//!
+//! The end of a range is excluded. A `--release` build simulates about 60 histories per second. A seed's scenario can
+//! change when the generator does, so add important scenarios as tests to `regressions.rs`.
 
 // Tests may panic.
 #![allow(clippy::unwrap_used)]

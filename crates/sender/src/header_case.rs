@@ -1,4 +1,4 @@
-//! Sends header names over HTTP/1.1 in the case that the contract documents (contract, section 3).
+//! Sends header names over HTTP/1.1 in the case that the contract documents.
 //!
 //! Header names are case-insensitive, but some receivers look them up in one case only. hyper capitalises each word
 //! (`X-Webhook-Signature`). That is right for all names except those whose specifications use lower case
@@ -8,7 +8,8 @@
 //! type is private. [`HeaderCase`] therefore has hyper parse one request at startup and copies its extensions to each
 //! request.
 //!
-//! Rejected: changing the names in the bytes of the connection. See `docs/design.md#http-client`.
+//! Rejected: changing the names in the bytes of the connection. Each request's headers would have to be found among
+//! those bytes.
 
 use std::convert::Infallible;
 use std::fmt::{Display, Write as _};

@@ -1,14 +1,13 @@
-//! Sends one webhook request and reports the result (contract, section 3).
+//! Sends one webhook request and reports the result.
 //!
 //! An attempt's time limit covers everything from the first DNS packet to the status line. The response body is then
 //! read for the log, up to a maximum size and within the same time limit. The body never changes the outcome.
 //!
 //! # Repeated requests
 //!
-//! A request is sent a second time only if its reused connection ended before a response began (`repeat.rs`,
-//! reasons in `docs/design.md#repeats-on-reused-connections`). The repeat uses a new connection and counts towards
-//! the same time limit, except that the wait on a silent connection does not count. The receiver may have read both
-//! requests, which at-least-once delivery allows.
+//! A request is sent a second time only if its reused connection ended before a response began (`repeat.rs`).
+//! The repeat uses a new connection and counts towards the same time limit, except that the wait on a silent
+//! connection does not count. The receiver may have read both requests, which at-least-once delivery allows.
 //!
 //! Nothing else sends a request twice:
 //!

@@ -1,5 +1,4 @@
-//! Workspace tokens. Each gives access to one workspace, expires, and can be limited to some scopes (section 5 of the
-//! contract).
+//! Workspace tokens. Each gives access to one workspace, expires, and can be limited to some scopes.
 //!
 //! A token contains what it grants, signed with one of `RECADERO_TOKEN_KEYS`. Nothing is stored for it, so every
 //! replica accepts a new token at once. Tokens are revoked in two ways:
@@ -7,7 +6,10 @@
 //! - Removing a key revokes all tokens that it signed.
 //! - Increasing the token generation of a workspace revokes the workspace's tokens (`token_generations`).
 //!
-//! Rejected: JSON Web Tokens. See `docs/design.md#tokens-and-sessions`.
+//! Because a token needs no record, publishing works without Redis. A staff token does have a record, so that it can be
+//! revoked individually.
+//!
+//! Rejected: JSON Web Tokens. They would let the bearer choose the verification, and only Recadero reads the fields.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,7 +1,26 @@
-//! The error quota: a sliding window of failed attempts (contract, section 4).
+//! The error quota: a sliding window of failed attempts.
 //!
 //! The Redis store keeps the window as a sorted set and counts it in the commit script. The memory store uses this
 //! implementation, and tests compare the two.
+//!
+//! These failures do not count:
+//!
+//! - Those of a disabled or paused endpoint, including attempts that were still in progress. They leave the window, so
+//!   the workspace's other endpoints have room again.
+//! - One whose attempt began before another failure of the endpoint was counted. If eight lanes have a request open
+//!   when the receiver crashes, that is one failure.
+//! - Those of lanes other than the prober during an outage.
+//! - That of a batch which is split.
+//! - That of a token server, if a failure of the endpoint was counted in the last minute.
+//!
+//! If the last attempt of a held event also exceeds the quota or gets 410, the endpoint is disabled as `quota` or
+//! `gone`. The event is held all the same.
+//!
+//! Failures that overlap count once. Each attempt notes how many failures its endpoint had when it began, and counts
+//! only if that number is unchanged. So clocks and the order of commits do not matter.
+//!
+//! Rejected: counting one failure per second. A crash of the receiver would cost more or less, depending on its
+//! timeouts.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! Secret rotation: which of an endpoint's secrets sign a delivery (contract, section 3).
+//! Secret rotation: which of an endpoint's secrets sign a delivery.
 //!
 //! After a rotation, the previous secret stays active until its overlap ends: deliveries are signed with it as well.
 //! `webhook-signature` contains a signature for each active secret. `X-Webhook-Signature` has room for only one. It is
@@ -13,7 +13,8 @@
 //!   skew shifts the moment at which a process switches secrets.
 //! - [`Secrets::finish`] does not depend on any clock. It takes effect with the configuration that contains it.
 //!
-//! Rejected alternatives: `docs/design.md#secret-rotation`.
+//! Rejected: making `X-Webhook-Signature` with the newest secret, and removing a secret early. Both would break
+//! receivers that have not switched yet.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! Telemetry events. Everything that is worth observing is a [`TelemetryEvent`], and sinks turn it into log lines,
 //! metrics and health. The log and the metrics therefore always agree.
 //!
-//! Rejected: log macros and counters side by side. See `docs/design.md#telemetry`.
+//! Rejected: log macros and counters side by side, which could diverge.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::process::roles::Census;
 use crate::reporting::notice::{Channel, DisableReason, DropReason, EnableReason};
 use crate::settings::subscription::SkipReason;
 
-/// Why the intake of events is stopped. Labels `recadero_intake_stopped` (contract, section 6).
+/// Why the intake of events is stopped. Labels `recadero_intake_stopped`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum IntakeStop {
     /// Redis is out of memory.

@@ -1,9 +1,15 @@
-//! Conditions: which events of a type an endpoint wants, by their content (contract, section 3, *Conditions*).
+//! Conditions: which events of a type an endpoint wants, by their content.
 //!
 //! A condition is a pattern in the syntax of Amazon EventBridge. It is checked when an event is routed, so an event that
 //! does not match never reaches a lane. A change of conditions applies to later events only.
 //!
 //! Numbers are compared exactly, because ids often have more digits than a float can hold.
+//!
+//! These points differ from EventBridge:
+//!
+//! - A path can stand inside and outside `$or`, and must then match both times. `$or` is never the name of a field.
+//! - The event `{"a": [{"b": 1}], "a.b": 2}` is read as `{"a": [{"b": 1}, {"b": 2}]}`.
+//! - More patterns are valid, such as `anything-but` with `null`, bounds in any order, and many stars.
 //!
 //! Rejected: an expression language such as CEL or JMESPath. Patterns are data, which a form can show and change, and
 //! their cost is limited by their size.

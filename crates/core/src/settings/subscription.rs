@@ -1,4 +1,4 @@
-//! Subscriptions: which event types an endpoint receives (contract, section 3, *Changed subscriptions*).
+//! Subscriptions: which event types an endpoint receives.
 //!
 //! Subscriptions are checked when an event is routed, and again when it becomes the head of its lane. An event whose
 //! type is no longer subscribed is skipped then.
@@ -6,17 +6,21 @@
 //! A subscription is a type, a wildcard such as `order.*`, or `*`. Only routing leaves unknown types out of `*`. Stores and
 //! deliverers do not know the catalogue, so an event that waits is not skipped when its type leaves it.
 //!
-//! Rejected: removing waiting events when the subscriptions change. See
-//! `docs/design.md#changed-subscriptions`.
+//! A skip is neither an attempt nor a failure, and its payload is kept like that of a delivered event. An attempt in
+//! progress ends normally. An event that waits for a retry is skipped before that is due. Nothing is skipped while the
+//! endpoint is disabled or paused.
+//!
+//! Rejected: removing waiting events when the subscriptions change. That would take time in proportion to the backlog,
+//! and could not be undone.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{EventType, ID_BYTES_MAX};
 
-/// Subscribes to all event types (contract, section 5).
+/// Subscribes to all event types.
 pub const ALL_EVENTS: &str = "*";
 
-/// Why an event left its lane without an attempt. Labels `recadero_events_skipped_total` (contract, section 6).
+/// Why an event left its lane without an attempt. Labels `recadero_events_skipped_total`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SkipReason {

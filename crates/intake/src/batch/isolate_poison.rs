@@ -1,4 +1,4 @@
-//! Finds the event that makes the store refuse a batch (contract, section 2, `store_error`).
+//! Finds the event that makes the store refuse a batch (the reason `store_error`).
 //!
 //! A rejected event is lost to its lane, and an event that is stored after a later one of its workspace breaks the
 //! order. Two things must therefore never happen: a store in trouble must not empty the queue into `recadero.rejected`,
@@ -28,7 +28,7 @@
 //! the event can wait in the queue for any length of time.
 //!
 //! Rejected: a synthetic control event. It has no lane, so it would be stored even if every event with a lane is
-//! refused. The whole queue would be rejected. See `docs/design.md#quarantine`.
+//! refused. The whole queue would be rejected.
 
 use std::collections::{BTreeMap, BTreeSet};
 

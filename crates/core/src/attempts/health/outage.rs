@@ -1,4 +1,4 @@
-//! Tells an outage of an endpoint from the trouble of one lane (contract, section 3, *Failing endpoints*).
+//! Tells an outage of an endpoint from the trouble of one lane.
 //!
 //! A status cannot: one event can time out, and a dead receiver can answer 500. So the other lanes are the evidence.
 //!
@@ -10,6 +10,16 @@
 //!
 //! The charged lane is remembered beyond the outage. If successes end an overload and failures start it again, many times a
 //! second, only that lane pays. Some lane always does, so bad events are dropped and a dead receiver is disabled.
+//!
+//! A 4xx other than 408, 425 and 429 shows that the receiver is up, so it never begins an outage. An excused lane waits
+//! for at least the first retry delay. If the prober's event is dropped, the lane that has waited longest takes over.
+//!
+//! An endpoint with one lane has nothing to compare. It is shown as failing after `connect`, `dns`, `tls`, `timeout`,
+//! `protocol` and `auth`, and after the statuses 408, 425, 429, 502, 503 and 504.
+//!
+//! If 64 lanes retried alone, a receiver's short restart would exceed the quota. Charging one lane at a time has a
+//! price if bad events fail in several lanes at once: some must wait for the others before they use their attempts, so
+//! they are dropped later.
 //!
 //! Rejected: holding all lanes after the first failure until a witness has delivered. Each retry of one bad event would
 //! interrupt a busy endpoint.
