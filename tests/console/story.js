@@ -49,7 +49,7 @@ const CUSTOMERS = [
 module.exports = (shared) => describe("an outage", { concurrency: false }, () => {
     let mailbox, platform, service;
 
-    /** The platform's sign-in, whose user belongs to every workspace. It does what docs/guides/api.md asks for. */
+    /** The platform's sign-in, whose user belongs to every workspace. It does what docs/guides/embedding.md asks for. */
     async function signIn(request, response) {
         const query = new URL(request.url, "http://127.0.0.1").searchParams;
         if (!query.has("workspace")) return response.writeHead(404).end();

@@ -1,4 +1,4 @@
-//! Writes notices as e-mails to the addresses of a workspace (contract, section 4).
+//! Writes notices as e-mails to the addresses of a workspace.
 //!
 //! An e-mail is written when it is sent, not when its notice is recorded. After an outage of the mail server it
 //! therefore describes the current situation. Its `Message-ID` and `Date` are those of the notice, so a repeated e-mail

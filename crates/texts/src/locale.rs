@@ -63,7 +63,7 @@ texts! {
 }
 
 impl Locale {
-    /// Parses the `locale` of a workspace (contract, section 5).
+    /// Parses the `locale` of a workspace.
     pub fn of(text: &str) -> Self {
         if text == "es" { Self::Es } else { Self::En }
     }

@@ -72,7 +72,10 @@ impl Forecast {
     }
 }
 
-/// What happens if events keep arriving and leaving as fast as they have lately.
+/// What happens if events keep arriving and leaving as fast as they have lately. The speeds are those of the last 30 to
+/// 60 seconds, and resent events count as arrivals. There is no forecast in the first ten seconds of a backlog, or for
+/// ten seconds after an eviction. If a backlog limit drops the oldest events, the delay is that of the events that
+/// still arrive.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Forecast)]
 pub struct ForecastView {

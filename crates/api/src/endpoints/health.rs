@@ -142,7 +142,8 @@ pub struct HealthView {
     /// When a failing or recovering endpoint is tried again. Null for others, and while the attempt is in progress.
     #[schema(format = DateTime)]
     next_attempt_at: Option<String>,
-    /// How long the waiting events take at the configured rate, in seconds. Null without a rate or without events.
+    /// How long the waiting events take at the configured rate, in seconds. Null without a rate or without events. With
+    /// batches, it is an estimate.
     backlog_seconds: Option<u64>,
     /// Whether more events arrive than the rate allows. Estimated from the waiting events.
     overloaded: bool,

@@ -44,8 +44,9 @@ pub struct NewReplay {
     /// Resend the events of the archive, however old they are. This needs `filter.since`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     archive: bool,
-    /// With `archive`, send the events that were not routed to the endpoint, and that fit its subscriptions, its conditions
-    /// and the plan today.
+    /// With `archive`, send the events that were not routed to the endpoint, and that fit its subscriptions, its
+    /// conditions and the plan today. They have the original sequence number 0. They then count as routed, so repeating
+    /// the replay sends nothing. The filter cannot have `state` or `reason`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     missed: bool,
     /// Only count the events.
@@ -116,7 +117,8 @@ pub struct ReplayView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     archive_matched: Option<u64>,
-    /// With `archive_since`, the number of matching events from before it. A replay from the archive lacks them.
+    /// With `archive_since`, the number of matching events from before it. A replay from the archive lacks them. Replay
+    /// them without `archive`, and with `archive_since` as `filter.until`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     older_matched: Option<u64>,
@@ -171,6 +173,25 @@ impl From<Replay> for ReplayView {
 /// as well, it sends those that the endpoint never got, such as the ones from before it was created.
 ///
 /// An endpoint has one replay at a time. With an `Idempotency-Key`, a repeated request returns the same replay.
+///
+/// Without `archive`:
+///
+/// - The events are selected when the replay starts, and each is sent once. A payload that is deleted before the replay
+///   reaches it is not sent, so `resent` can be lower than `matched`.
+/// - Up to 200 events are added every two seconds. The replay pauses while more than 1,000 events wait, or while the
+///   endpoint is not enabled.
+/// - The state `dropped` selects the list of dropped events, including dropped copies of delivered events.
+/// - Of several events that share an id, at most the last dropped and the last delivered one are sent.
+/// - The response has `archive_since` if the archive has more matching events, or cannot count them within two seconds.
+///
+/// With `archive`:
+///
+/// - Each event is sent once and with its own payload, even after a crash. Events that still wait, were erased or have
+///   no payload are left out.
+/// - The replay fills the backlog to at most 1,000 events and half of its limits, so that new events have room.
+/// - `filter.state` and `filter.reason` refer to the state of the event. One that was dropped, resent and delivered is
+///   not `dropped`. If a gap may hide such a delivery, the event is sent anyway.
+/// - A dry run examines up to 200,000 events, for about two seconds.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/replay",

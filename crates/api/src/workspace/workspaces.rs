@@ -341,6 +341,10 @@ pub async fn get(
 ///
 /// Deletes the workspace with its endpoints and everything that is stored about their events, and revokes its tokens.
 /// The tokens stay revoked if a workspace with the same id is created later. Requires an admin token.
+///
+/// A workspace that was never set up can be deleted too, if the event log has its events or cannot be checked. Otherwise
+/// the response is 404, as for one that is already deleted. To discard the future events of an unknown id, `PUT` the
+/// workspace and then delete it.
 #[utoipa::path(
     delete,
     path = "/v1/workspaces/{workspace}",

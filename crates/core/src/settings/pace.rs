@@ -1,4 +1,4 @@
-//! How fast events are sent to an endpoint (contract, section 3, *Pace*).
+//! How fast events are sent to an endpoint.
 //!
 //! Two things limit the pace:
 //!
@@ -9,6 +9,8 @@
 //! An attempt takes a *token*. The time of the next token is all that is stored (GCRA), so the rate is exact for any
 //! number of processes. A lane that must wait reserves its token, and lanes therefore get their turns in the order in
 //! which they asked.
+//!
+//! Rejected: a counter per second. It would allow twice the rate around the end of a second.
 
 use serde::{Deserialize, Serialize};
 

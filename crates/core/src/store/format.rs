@@ -2,6 +2,10 @@
 //!
 //! A release serves the newest format and some earlier ones. It writes only what the store's format allows, so the
 //! previous release can run beside it. `recadero migrate` raises the format when no process needs the earlier one.
+//!
+//! Format 6 has no records of resent and restored events, so the archive's pages with dropped events take longer to
+//! read. If a resent copy is dropped before its first attempt, the event still shows the reason and time of its earlier
+//! drop. Without an archive, an event is shown as dropped if the drop of its copy is all that is left of it.
 
 pub use crate::observe::store_status::MigrationStep;
 

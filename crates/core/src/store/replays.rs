@@ -1,4 +1,4 @@
-//! Replays: resending many events of an endpoint, a few at a time (contract, section 5, *Replays*).
+//! Replays: resending many events of an endpoint, a few at a time.
 //!
 //! The store only keeps the record of a replay. A deliverer moves the events
 //! (`deliver::replays`), so a replay continues when a process ends.

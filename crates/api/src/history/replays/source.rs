@@ -2,6 +2,17 @@
 //!
 //! A person only says which events to send again, and gets the source that has them. A program names the source, and is told
 //! if the archive reaches further back.
+//!
+//! For a person, these rules apply:
+//!
+//! - The period selects events by when they were received. For dropped events, the console widens it: if an event from
+//!   Monday was dropped on Tuesday, a replay of Tuesday's drops begins on Monday.
+//! - The replay leaves out events that were still waiting when they were counted, and events that arrived later.
+//! - If the period has too many events to count, the count is an estimate. Of dropped events, only those in the store
+//!   are offered first, unless it is known to lack some.
+//! - While the archive cannot be read, the events of the store are offered.
+//! - Events of the store that are older than the archive are sent first, in the same replay. This needs storage format
+//!   7.
 
 use std::time::Duration;
 

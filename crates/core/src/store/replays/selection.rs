@@ -1,6 +1,9 @@
 //! Selects the events of a replay from the store. That is done once, so the replay sends what was counted.
 //!
 //! The store has an event once for each copy that was delivered or dropped, and these can be far apart.
+//!
+//! A selection has up to 1,000 runs of numbers. If it needs more, every matching copy beyond the last run is sent, so
+//! an event that was resent earlier can arrive more than once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
