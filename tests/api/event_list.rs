@@ -195,7 +195,7 @@ async fn all_dropped_events_can_be_resent_with_one_button(kind: StoreKind) {
     let mut browser = Browser::of(&service, "acme", false).await;
     let page = browser.get(&format!("{path}/dropped")).await;
     assert!(page.text.contains("The oldest expires: <time datetime=\"2026-01-04T00:00:00"), "{page:?}");
-    assert!(page.text.contains("name=\"state\" value=\"dropped\">Resend all<"), "{page:?}");
+    assert!(page.text.contains(">Resend 1 event</button>"), "{page:?}");
     let question = browser.send(&page, &format!("{path}/replay"), &[("state", "dropped")]).await;
     assert!(question.text.contains("Resend 1 event?"), "{question:?}");
 }

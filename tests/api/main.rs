@@ -58,6 +58,7 @@ mod pages_errors;
 mod pages_events;
 mod pages_outage;
 mod pages_platform;
+mod pages_repair;
 mod pages_setup;
 mod pages_state;
 mod pages_support;

@@ -431,7 +431,7 @@ async fn dropped_events_are_resent_one_by_one_or_by_time_span(kind: StoreKind) {
     let page = browser.get(&dropped).await;
     assert!(page.text.contains("All attempts failed"), "{}", page.text);
     assert_eq!(location(&browser.send(&page, &format!("{dropped}/1/resend"), &[]).await), dropped);
-    assert!(browser.get(&dropped).await.text.contains("1 event queued for redelivery."));
+    assert!(browser.get(&dropped).await.text.contains("Resending 1 event."));
     browser.send(&page, &format!("{dropped}/1/resend"), &[]).await;
     assert!(browser.get(&dropped).await.text.contains("The event is no longer in the list."));
 

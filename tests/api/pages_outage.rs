@@ -96,16 +96,16 @@ async fn a_webhook_with_dropped_events_is_not_healthy_until_they_are_recovered(k
     service.append(&endpoint, "later").await;
     service.attempt(&endpoint, Outcome::Delivered, AfterFailure::Drop).await;
     let mut browser = Browser::of(&service, "acme", false).await;
-    let expiry = "Recover by <time datetime=\"2026-01-04T00:00:00.000Z\"";
+    let expiry = "Kept until <time datetime=\"2026-01-04T00:00:00.000Z\"";
     let page = browser.get(&path).await;
     assert_shows(
         &page.text,
-        &["Your server is missing 1 event", "<dd class=\"bad\">1</dd>", expiry, "Recover 1 event<"],
+        &["Your server is missing 1 event", "<dd class=\"bad\">1</dd>", expiry, "Resend 1 event<"],
     );
     let list = browser.get(&format!("{WEBHOOKS}?state=dropped")).await.text;
     assert_shows(
         &list,
-        &["<span class=\"state dropped\">Events missing", "<b>1</b>", &expiry.replace("Recover by", "until")],
+        &["<span class=\"state dropped\">Events missing", "<b>1</b>", &expiry.replace("Kept until", "until")],
     );
     assert!(!page.text.contains("healthy"), "{page:?}");
     assert_shows(&browser.get(&format!("{WEBHOOKS}?state=healthy")).await.text, &["No webhooks match"]);
@@ -140,14 +140,14 @@ async fn enabling_offers_everything_that_was_missed_and_says_what_was_restored(k
             "2 dropped and 3 waiting",
             "value=\"deliver\"> <span>3 waiting events, in order",
             "Not included: 1 dropped event,",
-            "Recover by <time",
+            "Kept until <time",
         ],
     );
     let fields = [("backlog", "all"), ("from", "list")];
     let list = enable(&service, &mut browser, &endpoint, &fields, Outcome::Delivered).await;
     assert_shows(
         &list,
-        &["<h1 id=\"title\">", "Webhook enabled. 2 dropped events restored.", "first event was delivered."],
+        &["<h1 id=\"title\">", "Webhook enabled. 2 dropped events included.", "first event was delivered."],
     );
     let shown = service.get(&endpoint).await.body;
     assert_eq!(shown["last_attempt"]["event_id"], "1");
@@ -255,10 +255,10 @@ async fn a_disabled_webhook_leads_from_its_drops_to_enabling_which_tells_what_is
     service.post(&format!("{endpoint}/disable"), "").await;
     let mut browser = Browser::of(&service, "acme", false).await;
     let dropped = browser.get(&format!("{path}/dropped")).await.text;
-    assert!(!dropped.contains("Resend all") && dropped.contains(&format!("main\" href=\"{path}/enable")), "{dropped}");
+    assert!(!dropped.contains("Resend") && dropped.contains(&format!("main\" href=\"{path}/enable")), "{dropped}");
     assert_shows(&browser.get(&format!("{path}/enable")).await.text, &["2 events are no longer stored."]);
     let page = enable(&service, &mut browser, &endpoint, &[("backlog", "all")], Outcome::Delivered).await;
-    assert_shows(&page, &["1 dropped event restored.", "2 events are no longer stored."]);
+    assert_shows(&page, &["1 dropped event included.", "2 events are no longer stored."]);
 }
 
 async fn events_that_were_discarded_are_not_called_missing(kind: StoreKind) {
@@ -268,6 +268,6 @@ async fn events_that_were_discarded_are_not_called_missing(kind: StoreKind) {
     service.post(&format!("{endpoint}/disable"), "").await;
     service.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await;
     let page = Browser::of(&service, "acme", false).await.get(&endpoint.replace("/v1", "/console")).await.text;
-    assert!(!page.contains("missing") && !page.contains("Recover 1 event"), "{page}");
+    assert!(!page.contains("missing") && !page.contains("Resend 1 event"), "{page}");
     assert_shows(&page, &["Dropped</dt><dd class=\"bad\">1</dd>"]);
 }

@@ -118,7 +118,7 @@ module.exports = (shared) => describe("events", { concurrency: false }, () => {
         const before = receiver.requests.length;
         await user.open(`${endpointPath}/attempts?outcome=delivered`);
         await user.checkPage("resend-form");
-        await page.getByRole("button", { name: "Send again" }).click();
+        await page.getByRole("button", { name: "Resend events" }).click();
         await page.getByRole("heading", { name: "Resend 4 events?" }).waitFor();
         await user.checkPage("resend-confirmation");
         await page.getByRole("button", { name: "Resend" }).click();

@@ -95,7 +95,7 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
         await page.getByText(`${EVENTS} events`).waitFor();
         await user.checkPage("history-day");
         receiver.requests.length = 0;
-        await page.getByRole("button", { name: "Send again" }).click();
+        await page.getByRole("button", { name: "Resend events" }).click();
         await page.getByRole("heading", { name: `Resend ${EVENTS} events?` }).waitFor();
         await page.getByRole("button", { name: "Resend", exact: true }).click();
         await until("the day to arrive", () => receiver.requests.length >= EVENTS);

@@ -14,12 +14,12 @@ const ORDERS = 70;
 const WORDS = {
     en: {
         field: "text in the body", searched: "We searched the stored bodies", delivered: "Delivered", type: "Event type",
-        none: "No event was found.", more: "More filters", subject: "Subject ID", again: "Send again", confirm: "Resend",
+        none: "No event was found.", more: "More filters", subject: "Subject ID", again: "Resend events", confirm: "Resend",
         question: "Resend 2 events?", done: "Events resent: 2 of 2", back: "Change the filters", noMatch: "Nothing matched",
     },
     es: {
         field: "texto del cuerpo", searched: "Hemos buscado palabras completas", delivered: "Entregado", type: "Tipo de evento",
-        none: "No se ha encontrado ningún evento.", more: "Más filtros", subject: "ID del sujeto", again: "Enviar de nuevo",
+        none: "No se ha encontrado ningún evento.", more: "Más filtros", subject: "ID del sujeto", again: "Reenviar eventos",
         confirm: "Reenviar", question: "¿Reenviar 2 eventos?", done: "Eventos reenviados: 2 de 2",
         back: "Cambiar los filtros", noMatch: "Nada coincide",
     },

@@ -71,7 +71,7 @@ module.exports = (shared) => describe("overview", { concurrency: false }, () => 
         await page.getByRole("heading", { name: "Your server is missing 1 event" }).waitFor();
         assert.equal(await page.locator("h1").textContent(), `${DESCRIPTION} Events missing`);
         await user.checkPage("overview-missing");
-        await page.getByRole("button", { name: "Recover 1 event" }).click();
+        await page.getByRole("button", { name: "Resend 1 event" }).click();
         await page.getByRole("button", { name: "Resend" }).click();
         await until("the event to be delivered", () => receiver.deliveredIds().includes("lost"));
         await user.open(consolePath);

@@ -21,14 +21,14 @@ const ENGLISH = {
     waitingForEvents: "Waiting for the first event", disabledMail: /disabled/, disabled: "We disabled this webhook",
     cause: "Your server answered 500", action: "Action", healthy: "Events are being delivered",
     all: /Everything it missed: 25 events\s*7 dropped and 18 waiting/,
-    result: "Webhook enabled. 7 dropped events restored. The first event was delivered.",
+    result: "Webhook enabled. 7 dropped events included. The first event was delivered.",
 };
 const SPANISH = {
     connect: "Conectar", url: "URL del endpoint", event: "Nuevo mensaje entrante", save: "Guardar", enable: "Habilitar",
     waitingForEvents: "A la espera del primer evento", disabledMail: /deshabilit/i, disabled: "Deshabilitamos este webhook",
     cause: "Tu servidor respondió 500", action: "Acción", healthy: "Los eventos se entregan con normalidad",
     all: /Todo lo que se perdió: 25 eventos\s*7 descartados y 18 en espera/,
-    result: "Webhook habilitado. 7 eventos descartados recuperados. El primer evento se ha entregado.",
+    result: "Webhook habilitado. 7 eventos descartados incluidos. El primer evento se ha entregado.",
 };
 
 const CUSTOMERS = [

@@ -79,7 +79,7 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
         await until("event one to be delivered", () => receiver.deliveredIds().includes("one"));
         await user.open(`${endpointPath}/events/one`);
         await page.getByRole("button", { name: "Resend" }).click();
-        await waitForMessage("queued for redelivery");
+        await waitForMessage("Resending");
         receiver.status = 500;
         await service.publish("acme", { event_type: "message.sent", event_id: "two" });
         const endpoint = endpointPath.split("/").at(-1);
@@ -91,7 +91,7 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
         await page.getByLabel("Dropped since").fill("2020-01-01T00:00:01");
         await page.getByRole("button", { name: "Filter" }).click();
         await page.waitForURL(/since=2020/);
-        await page.getByRole("button", { name: "Send again" }).click();
+        await page.getByRole("button", { name: /Resend \d events?/ }).click();
         await page.getByRole("heading", { name: /Resend \d events?/ }).waitFor();
         await user.checkPage("no-javascript-resend");
         await page.getByRole("button", { name: "Resend" }).click();

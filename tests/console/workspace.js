@@ -115,7 +115,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         await page.getByText("x-webhook-signature", { exact: false }).first().waitFor();
         await user.checkPage("event");
         await page.getByRole("button", { name: "Resend" }).click();
-        await waitForMessage("Event queued for redelivery.");
+        await waitForMessage("Resending the event.");
         assert.equal(await page.evaluate(() => document.activeElement.id), "message", "screen readers read the result first");
         const resent = await until("the event to be resent", () => receiver.requests.find(({ headers }) => headers["x-webhook-resend"]));
         assert.deepEqual([resent.headers["webhook-id"], resent.headers["x-webhook-resend"]], ["first", "true"]);
@@ -231,7 +231,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         await user.open(`${endpointPath}/dropped`);
         await user.checkPage("dropped");
         await page.getByRole("row", { name: "dropped-1" }).getByRole("button", { name: "Resend" }).click();
-        await waitForMessage("queued for redelivery");
+        await waitForMessage("Resending");
         await until("the event to be delivered", () => receiver.deliveredIds().includes("dropped-1"));
     });
 

@@ -1,52 +1,13 @@
 //! Replays that take several rounds or both sources. The seeds have too few events and too little time for these.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use serde_json::json;
 use tokio::time::sleep;
 
 use crate::checks::{FrontEnds, between};
-use crate::owner::{WORKSPACE, hidden_fields};
-use crate::site::Site;
-
-/// A service with one endpoint, whose receiver works.
-struct Shop {
-    site: Site,
-    endpoint: String,
-}
-
-impl Shop {
-    async fn start(options: &[(&str, &str)]) -> Self {
-        let site = Site::start(options).await;
-        site.change("PUT", WORKSPACE, json!({"plan": "advanced"})).await.unwrap();
-        let new = json!({"url": "https://billing.acme.example/in", "events": ["*"]});
-        let created = site.change("POST", &format!("{WORKSPACE}/endpoints"), new).await.unwrap();
-        Self { site, endpoint: created["id"].as_str().unwrap().to_owned() }
-    }
-
-    fn route(&self, rest: &str) -> String {
-        format!("{WORKSPACE}/endpoints/{}{rest}", self.endpoint)
-    }
-
-    async fn publish(&self, numbers: Range<u32>) {
-        for id in ids(numbers) {
-            let event = json!({"event_type": "message.sent", "event_id": id});
-            self.site.change("POST", &format!("{WORKSPACE}/events"), event).await.unwrap();
-        }
-    }
-
-    /// Lets some time pass, and returns the events that have arrived since the last call.
-    async fn arrivals(&self) -> Vec<String> {
-        sleep(Duration::from_secs(20)).await;
-        let requests = self.site.receivers.with(&self.endpoint, |receiver| std::mem::take(&mut receiver.requests));
-        requests.into_iter().map(|request| request.id).collect()
-    }
-}
-
-fn ids(numbers: Range<u32>) -> Vec<String> {
-    numbers.map(|number| format!("e{number}")).collect()
-}
+use crate::owner::hidden_fields;
+use crate::shop::{Shop, ids};
 
 #[tokio::test(start_paused = true)]
 async fn a_long_replay_sends_each_event_once_however_many_copies_are_kept() {
@@ -70,10 +31,10 @@ async fn one_confirmation_sends_the_events_from_before_the_archive_and_then_the_
     shop.publish(2..6).await;
     assert_eq!(shop.arrivals().await, ids(2..6));
 
-    let path = shop.route("/replay").replacen("/v1", "/console", 1);
+    let path = shop.page("/replay");
     let list = shop.site.found(&path.replace("/replay", "/attempts")).await.unwrap();
     let button = hidden_fields(between(&list, "<form class=\"send-again", "</form>").next().unwrap());
-    let page = shop.site.request("POST", &path, button).await.into_body();
+    let page = shop.site.request("POST", &path, button + "&include_discarded=1").await.into_body();
     assert!(page.contains("Resend 6 events?"), "{page}");
     let form = hidden_fields(between(&page, "question\"", "</form>").next().unwrap());
     assert_eq!(shop.site.request("POST", &path, form).await.status(), 303);

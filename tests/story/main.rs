@@ -12,12 +12,14 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod buttons;
 mod checks;
 mod long_replay;
 mod outage;
 mod owner;
 mod receivers;
 mod reused_id;
+mod shop;
 mod site;
 
 use std::collections::BTreeSet;
@@ -53,6 +55,7 @@ fn what_is_said_about_events_is_what_happened() {
         checks::AUTOMATIC_TRY,
         owner::ONLY_DROPPED,
         owner::CONFIRMED_COUNT,
+        owner::BUTTON_COUNT,
         owner::BATCHES,
         reused_id::LATEST_EDITION,
     ] {

@@ -72,14 +72,18 @@ impl Owner {
                 endpoint["dropped"]["events"] == dropped,
                 evidence,
             );
-            let is_right = mail.contains("Send again") == has_archive
+            let is_right = mail.contains("Resend lost events") == has_archive
                 && mail.contains("cannot be resent") != has_archive
                 && !mail.contains("need to do anything");
             self.findings.expect("an e-mail says how to get lost events back", is_right, evidence);
         }
         self.compare(true).await;
         if has_archive && self.one_of(&[true, false]) {
-            self.replay_dropped(true, endpoint["lost"]["since"].as_str().unwrap_or("2020-01-01")).await;
+            if self.one_of(&[true, false]) {
+                self.replay_dropped(true, endpoint["lost"]["since"].as_str().unwrap_or("2020-01-01")).await;
+            } else {
+                self.resend("", false).await;
+            }
             let missing = self.missing(&lost);
             self.findings.expect("the way back brings all lost events", missing.is_empty(), || format!("{missing:?}"));
         }

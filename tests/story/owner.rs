@@ -8,12 +8,14 @@ use rand::{RngExt as _, SeedableRng};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
+use crate::buttons::number_in;
 use crate::checks::{self, Findings, FrontEnds, Truth, between, id_of, number_of, words};
 use crate::receivers::Behaviour;
 use crate::reused_id::DEDUPE_WINDOW;
 use crate::site::Site;
 
 pub const CONFIRMED_COUNT: &str = "a confirmation counts what is sent";
+pub const BUTTON_COUNT: &str = "a button and its confirmation give the same count";
 pub const ONLY_DROPPED: &str = "a replay of dropped events sends none that has arrived";
 pub const BATCHES: &str = "only an endpoint with batches gets them";
 
@@ -296,26 +298,32 @@ impl Owner {
         self.findings.expect("what a replay has resent arrives", replay["resent"] == sent.len(), evidence);
     }
 
-    /// Presses *Send again* above a list. Returns the form that asks for confirmation.
-    async fn ask_to_send(&mut self, list: &str) -> Option<String> {
-        self.diary.push(format!("send {list} again"));
+    /// Presses *Resend* on a page. Returns the form that asks for confirmation.
+    async fn ask_to_send(&mut self, list: &str, includes_discarded: bool) -> Option<String> {
+        self.diary.push(format!("resend {list}, discarded: {includes_discarded}"));
         let truth = self.truth();
         let list = self.site.found(&truth.page(list)).await.unwrap();
-        let button = hidden_fields(between(&list, "<form class=\"send-again", "</form>").next()?);
-        let page = self.site.request("POST", &truth.page("/replay"), button).await.into_body();
-        between(&page, "question\"", "</form>").next().map(str::to_owned)
+        let button = between(&list, "<form class=\"send-again", "</form>").next()?;
+        let fields = hidden_fields(button) + if includes_discarded { "&include_discarded=1" } else { "" };
+        let page = self.site.request("POST", &truth.page("/replay"), fields).await.into_body();
+        let form = between(&page, "question\"", "</form>").next();
+        if let Some(named) = number_in(button) {
+            let agrees = form.and_then(number_in) == Some(named);
+            self.findings.expect(BUTTON_COUNT, agrees, || format!("{}: {}", words(button), words(&page)));
+        }
+        form.map(str::to_owned)
     }
 
     /// Confirms, and waits for the end of the replay. Returns the count that the form has given.
     async fn confirm(&self, form: &str) -> usize {
         assert_eq!(self.site.request("POST", &self.truth().page("/replay"), hidden_fields(form)).await.status(), 303);
         self.until_idle().await;
-        words(form).split(' ').find_map(|word| word.parse().ok()).unwrap()
+        number_in(form).unwrap()
     }
 
     /// Asks while events may wait, and confirms when they are delivered.
     async fn confirm_late(&mut self) {
-        let Some(form) = self.ask_to_send("/attempts").await else { return };
+        let Some(form) = self.ask_to_send("/attempts", false).await else { return };
         sleep(Duration::from_secs(1)).await;
         self.repair().await;
         let before = self.truth().requests.len();
@@ -324,23 +332,32 @@ impl Owner {
         self.findings.expect("no more is sent than was confirmed", sent <= count, || format!("{sent} for {count}"));
     }
 
-    /// Sends the events of a list again, to an idle endpoint.
-    async fn send_again(&mut self, list: &str) {
+    /// Resends the events of a page to an idle endpoint.
+    pub async fn resend(&mut self, list: &str, includes_discarded: bool) {
         let before = self.truth();
-        let Some(form) = self.ask_to_send(list).await else { return };
+        let mut discarded = self.site.rows(&before.route("/dropped")).await;
+        discarded.retain(|row| row["reason"] == "discarded" && before.accepted_as(id_of(row)).is_none());
+        let Some(form) = self.ask_to_send(list, includes_discarded).await else { return };
         let count = self.confirm(&form).await;
-        let sent = self.truth().requests.len() - before.requests.len();
+        let after = self.truth();
+        let sent = after.requests.len() - before.requests.len();
         self.findings.expect(CONFIRMED_COUNT, count == sent, || format!("{sent}: {}", words(&form)));
+        for row in discarded {
+            let is_as_asked = after.accepted_as(id_of(&row)).is_some() == includes_discarded;
+            self.findings.expect("discarded events are resent only on request", is_as_asked, || row.to_string());
+        }
+    }
+
+    async fn get_everything_back(&mut self) {
+        let list = self.one_of(&["", "/dropped", "/attempts"]);
+        self.resend(list, false).await;
+        let before = self.truth();
+        self.resend("/attempts?outcome=failed", true).await;
         // Dropped copies of delivered events may stay.
         let dropped = self.site.rows(&before.route("/dropped")).await;
         let mut left = Vec::from_iter(dropped.iter().map(id_of));
         left.retain(|id| before.accepted_as(id).is_none());
         self.findings.expect("sending all again leaves no dropped event", left.is_empty(), || format!("{left:?}"));
-    }
-
-    async fn get_everything_back(&mut self) {
-        let list = self.one_of(&["/dropped", "/dropped", "/attempts"]);
-        self.send_again(list).await;
         if self.truth().has_archive {
             let missing = self.missing(&self.truth().published);
             self.findings.expect("the archive brings back every event", missing.is_empty(), || format!("{missing:?}"));

@@ -131,9 +131,13 @@ impl Site {
         tokio::spawn(serve::serve(listener, routes.clone(), serve::Options::default(), never, Duration::ZERO));
 
         let mut site = Self { receivers, mailbox, routes, address, cookie: String::new(), clock };
-        let signed_in = site.request("POST", "/console/sign-in", format!("token={TOKEN}")).await;
-        site.cookie = signed_in.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned();
+        site.sign_in().await;
         site
+    }
+
+    pub async fn sign_in(&mut self) {
+        let signed_in = self.request("POST", "/console/sign-in", format!("token={TOKEN}")).await;
+        self.cookie = signed_in.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned();
     }
 
     pub async fn request(&self, method: &str, path: &str, body: String) -> Response<String> {

@@ -1,5 +1,6 @@
 //! Adding and editing a webhook, and its secrets.
 
+pub(crate) mod accept_status;
 mod after_last_attempt;
 mod batches;
 pub(crate) mod client_certificate;

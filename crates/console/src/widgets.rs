@@ -8,6 +8,7 @@ pub(crate) mod event_names;
 pub(crate) mod json_colours;
 pub(crate) mod list_page;
 pub(crate) mod panel;
+pub(crate) mod periods;
 pub(crate) mod rate;
 pub(crate) mod result;
 pub(crate) mod shell;

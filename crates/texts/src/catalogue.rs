@@ -15,7 +15,7 @@ use crate::console::history::{Charts, Dropped, Event, Log, Queue, Quota, Replay}
 use crate::console::lists::Lists;
 use crate::console::mistakes::Mistakes;
 use crate::console::notices::Notices;
-use crate::console::overview::{Figures, Overview};
+use crate::console::overview::{Figures, Overview, Repair};
 use crate::console::pace::{Delay, Rate};
 use crate::console::platform::{Attention, Demo, Rejected, Search, Workspaces};
 use crate::console::problems::Problems;
@@ -76,6 +76,7 @@ texts! {
         charts: Charts,
         event: Event,
         dropped: Dropped,
+        repair: Repair,
         replay: Replay,
         notices: Notices,
         erasure: Erasure,

@@ -63,6 +63,14 @@ impl Explanation {
             FailureReason::Blocked => texts.blocked,
             FailureReason::Auth => texts.access_token,
         };
+        let is_refused_success = |status| SuccessRule::Any2xx.accepts(status) && !policy.success.accepts(status);
+        if cause.reason == FailureReason::Status
+            && cause.status.is_some_and(is_refused_success)
+            && policy.endpoint_success
+        {
+            let [what, likely_cause, _] = entry;
+            return Self::of_entry(locale, [what, likely_cause, texts.accept_status], cause, policy);
+        }
         Self::of_entry(locale, entry, cause, policy)
     }
 

@@ -142,6 +142,8 @@ pub enum ProblemReason {
     },
     /// A line is not a name, a colon and a value.
     InvalidHeaderLine,
+    /// A text does not say which statuses count as delivered.
+    InvalidStatuses,
     /// A form has a condition for an event type that is not selected.
     ConditionWithoutEvent,
     DuplicateHeader,

@@ -62,6 +62,9 @@ struct Selection {
     /// Events that were dropped for this reason, such as retries
     #[arg(long)]
     reason: Option<String>,
+    /// Leave out the events that somebody has skipped or discarded by hand
+    #[arg(long)]
+    exclude_discarded: bool,
     /// Take the events from the archive; requires --since
     #[arg(long, requires = "since")]
     archive: bool,
@@ -159,7 +162,10 @@ fn request(selection: &Selection, dry_run: bool) -> Value {
         "reason": selection.reason,
     });
     let mut request = json!({"filter": filter, "archive": selection.archive, "dry_run": dry_run});
-    // An earlier release refuses the field.
+    // An earlier release refuses these fields.
+    if selection.exclude_discarded {
+        request["filter"]["exclude_discarded"] = true.into();
+    }
     if selection.missed {
         request["missed"] = true.into();
     }

@@ -1,4 +1,4 @@
-//! *Send again* in the console, and the advice that a replay without `archive` gives.
+//! *Resend* in the console, and the advice that a replay without `archive` gives.
 
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::WorkspaceId;
@@ -41,7 +41,7 @@ async fn submit(browser: &mut Browser, page: &HttpResponse, class: &str) -> Http
     browser.post(action, &Vec::from_iter(inputs.map(|parts| (parts[0], parts[2])))).await
 }
 
-/// Opens a list of the endpoint, and presses *Send again*.
+/// Opens a list of the endpoint, and presses *Resend*.
 async fn ask(browser: &mut Browser, endpoint: &str, list: &str) -> HttpResponse {
     let page = browser.get(&format!("{}/{list}", endpoint.replace("/v1", "/console"))).await;
     submit(browser, &page, "send-again").await
@@ -56,17 +56,17 @@ async fn send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept(k
         ("attempts?outcome=failed", "Resend 2 events?"),
         ("attempts?day=2026-01-09", "Resend 2 events?"),
         ("attempts?until=2026-01-09T00:00", "Resend 71 events?"),
-        ("dropped", "Resend 2 events?"),
+        ("dropped", "Resend 1 event?"),
         ("dropped?since=2026-01-05T00:00", "Resend 1 event?"),
-        ("dropped?reason=discarded", "No stored events match."),
+        ("attempts?outcome=failed&contact_id=of-e-0", "No stored events match."),
     ] {
         let question = ask(&mut browser, &endpoint, list).await.text;
         assert!(question.contains(expected), "{list}: {question}");
     }
     let nothing = ask(&mut browser, &endpoint, "attempts?event_type=contact.created").await.text;
-    assert!(link(&nothing, "Change the filters").unwrap().ends_with("/attempts?event_type=contact.created"));
+    assert!(link(&nothing, "Go back").unwrap().ends_with("/attempts?event_type=contact.created"));
     let by_status = browser.get(&format!("{}/attempts?status=5xx", endpoint.replace("/v1", "/console"))).await.text;
-    assert!(!by_status.contains("Send again") && by_status.contains("cannot be resent together"), "{by_status}");
+    assert!(!by_status.contains("Resend events") && by_status.contains("cannot be resent together"), "{by_status}");
 
     let question = ask(&mut browser, &endpoint, "attempts?contact_id=of-e-0").await;
     assert!(question.text.contains("Resend 1 event?") && question.text.contains("Contact ID: of-e-0"), "{question:?}");
@@ -83,13 +83,13 @@ async fn send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept(k
 async fn send_again_says_if_it_has_only_the_recent_events(kind: StoreKind) {
     let (mut it, endpoint) = with_history(kind).await;
     let mut browser = Browser::of(&it, "acme", false).await;
-    let all = ask(&mut browser, &endpoint, "dropped").await;
+    let all = ask(&mut browser, &endpoint, "attempts?outcome=failed").await;
     it.set_away(true);
     it.restart().await;
     browser.address = it.address;
     assert_eq!(submit(&mut browser, &all, "question").await.status, 503, "it sends no fewer than it has promised");
-    assert_eq!(ask(&mut browser, &endpoint, "dropped?until=2026-01-05").await.status, 503);
-    let recent = ask(&mut browser, &endpoint, "dropped").await;
+    assert_eq!(ask(&mut browser, &endpoint, "attempts?outcome=failed&until=2026-01-05").await.status, 503);
+    let recent = ask(&mut browser, &endpoint, "attempts?outcome=failed").await;
     assert!(recent.text.contains("Resend 1 event?") && recent.text.contains("only the most recent"), "{recent:?}");
     it.set_away(false);
     location(&submit(&mut browser, &recent, "question").await);
@@ -99,7 +99,7 @@ async fn send_again_says_if_it_has_only_the_recent_events(kind: StoreKind) {
 async fn send_again_finds_dropped_events_that_the_archive_has_no_payload_of(kind: StoreKind) {
     let (it, endpoint) = with_history(kind).await;
     it.put("/v1/workspaces/acme", r#"{"plan": "advanced", "keep_payloads": false}"#).await;
-    let question = ask(&mut Browser::of(&it, "acme", false).await, &endpoint, "dropped").await.text;
+    let question = ask(&mut Browser::of(&it, "acme", false).await, &endpoint, "attempts?outcome=failed").await.text;
     assert!(question.contains("Resend 1 event?"), "{question}");
 }
 
@@ -207,5 +207,28 @@ async fn lost_events_name_their_copies_and_a_gap_of_the_archive(kind: StoreKind)
         assert_eq!(page.contains("The history is incomplete"), has_gap, "{page}");
         assert!(page.contains("Resent copies among them: 1."), "{page}");
         assert!(page.contains("Lost</dt><dd class=\"bad\">3<") && !page.contains("id=\"dropped\""), "{page}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn before_format_8_discarded_events_are_counted_because_they_are_sent() {
+    let it = Archived::start(StoreKind::Redis).await;
+    let endpoint = it.endpoint().await;
+    it.append(&endpoint, "discarded").await;
+    it.post(&format!("{endpoint}/disable"), "").await;
+    it.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await;
+    it.drop_event(&endpoint, "dropped").await;
+    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
+    let mut browser = Browser::of(&it, "acme", false).await;
+    for (format, status, label) in [(7, 409, "Resend 2 events"), (8, 200, "Resend 1 event")] {
+        redis::cmd("HSET").arg("t:meta").arg("schema").arg(format).exec(&mut redis).unwrap();
+        it.store.heartbeat(None).await.unwrap();
+        let request = r#"{"dry_run": true, "filter": {"exclude_discarded": true}}"#;
+        assert_eq!(it.post(&format!("{endpoint}/replay"), request).await.status, status);
+        let overview = browser.get(&endpoint.replace("/v1", "/console")).await;
+        let question = submit(&mut browser, &overview, "send-again").await.text;
+        assert!(overview.text.contains(label) && question.contains(label), "{question}");
+        assert_eq!(question.contains("This includes any events that were skipped"), format == 7);
     }
 }

@@ -5,6 +5,7 @@ use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::loss::Loss;
 use recadero_core::store::journal::archive_may_lack;
 use recadero_core::store::records::Endpoint;
+use recadero_core::store::replays::{Replay, ReplayState};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -18,7 +19,39 @@ pub struct Lost {
     pub is_archived: bool,
     /// Whether it may lack some of them nevertheless.
     pub is_archive_incomplete: bool,
-    since_ms: u64,
+    /// None of the events was received earlier.
+    pub since_ms: u64,
+    can_exclude_discarded: bool,
+}
+
+impl Lost {
+    /// Whether a replay has resent those of the events that the archive has.
+    pub fn is_resent_by(&self, replay: &Replay) -> bool {
+        let filter = &replay.filter;
+        let takes_all_drops = filter.dropped != Some(false)
+            && filter.reason.is_none()
+            && filter.contact.is_none()
+            && filter.event_types.is_empty()
+            && !filter.missed;
+        let covers_period = filter.period().contains(&self.since_ms) && filter.period().contains(&self.loss.last_ms);
+        replay.state == ReplayState::Done && filter.archive && takes_all_drops && covers_period
+    }
+
+    fn detail(&self) -> String {
+        let lacking = "check what the receiver lacks, and publish that again";
+        if !self.is_archived {
+            return format!("they cannot be resent; {lacking}");
+        }
+        let replay = if self.can_exclude_discarded {
+            "a replay from the archive with this `since`, the state `dropped` and `exclude_discarded` resends them"
+        } else {
+            "a replay from the archive with this `since` and the state `dropped` resends them, and any discarded events"
+        };
+        if self.is_archive_incomplete {
+            return format!("{replay}; the archive may lack some, so then {lacking}");
+        }
+        replay.to_owned()
+    }
 }
 
 impl Service {
@@ -32,7 +65,8 @@ impl Service {
         let began_ms = self.store.journal().and_then(|journal| journal.archive_since_ms());
         let is_archived = loss.may_be_archived(began_ms, retention.archived_for(&self.policy), self.now_ms());
         let is_archive_incomplete = is_archived && archive_may_lack(&*self.store, workspace, since_ms).await;
-        Ok(Some(Lost { loss, is_archived, is_archive_incomplete, since_ms }))
+        let can_exclude_discarded = self.can_exclude_discarded();
+        Ok(Some(Lost { loss, is_archived, is_archive_incomplete, since_ms, can_exclude_discarded }))
     }
 }
 
@@ -57,11 +91,12 @@ pub struct LostView {
     /// Whether the archive may lack some of them, because it began after `since` or has had a gap since then.
     archive_incomplete: bool,
     /// How to get them back, in one line for people.
-    detail: &'static str,
+    detail: String,
 }
 
 impl From<Lost> for LostView {
-    fn from(Lost { loss, is_archived, is_archive_incomplete, since_ms }: Lost) -> Self {
+    fn from(lost: Lost) -> Self {
+        let Lost { loss, is_archived, is_archive_incomplete, since_ms, .. } = lost;
         Self {
             events: loss.events,
             includes_copies: loss.includes_copies(),
@@ -70,14 +105,7 @@ impl From<Lost> for LostView {
             last_at: rfc3339(loss.last_ms),
             archived: is_archived,
             archive_incomplete: is_archive_incomplete,
-            detail: match is_archived {
-                true if is_archive_incomplete => {
-                    "the archive may lack some; replay those with the state `dropped`, then check what the receiver \
-                     lacks, and publish that again"
-                }
-                true => "a replay from the archive with the state `dropped` sends those that the archive has",
-                false => "they cannot be resent; check what the receiver lacks, and publish that again",
-            },
+            detail: lost.detail(),
         }
     }
 }

@@ -13,7 +13,7 @@ use recadero_core::parsing::input::typed;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::archive::{Archive, Counted};
 use recadero_core::store::ephemeral::EphemeralKey;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG};
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_REPLAYS_WITHOUT_DISCARDED};
 use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
 use serde::{Deserialize, Serialize};
@@ -74,6 +74,10 @@ struct FilterFields {
     reason: Option<DropReason>,
     /// Events of this contact.
     contact_id: Option<String>,
+    /// Leave out the events that somebody has skipped or discarded by hand, which have the reason `discarded`. This needs
+    /// storage format 8.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    exclude_discarded: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -276,6 +280,10 @@ pub async fn cancel(State(service): State<Arc<Service>>, at: EndpointPath) -> Re
 
 impl FilterFields {
     fn into_filter(self, service: &Service) -> Result<ReplayFilter, Problem> {
+        if self.exclude_discarded {
+            let what = "leaving out discarded events";
+            service.require_format(FORMAT_REPLAYS_WITHOUT_DISCARDED, "filter.exclude_discarded", what)?;
+        }
         let time = |field, text: Option<String>| text.map(|text| time::unix_ms(field, &text)).transpose();
         let event_types = self
             .event_types
@@ -287,6 +295,7 @@ impl FilterFields {
             until_ms: time("filter.until", self.until)?,
             event_types: event_types.collect::<Result<_, _>>()?,
             reason: self.reason,
+            exclude_discarded: self.exclude_discarded,
             dropped: self.state.map(|state| state == EventStateFilter::Dropped),
             contact: self.contact_id.map(|contact| ContactHash::of(typed::trim(&contact))),
             ..ReplayFilter::default()
@@ -295,6 +304,11 @@ impl FilterFields {
 }
 
 impl Service {
+    /// Whether every deliverer can leave out the events that an owner has skipped or discarded.
+    pub fn can_exclude_discarded(&self) -> bool {
+        self.store.format() >= FORMAT_REPLAYS_WITHOUT_DISCARDED
+    }
+
     /// Starts a replay, or returns the one that was already started with the key.
     pub async fn start_replay(
         &self,
@@ -325,7 +339,7 @@ impl Service {
             let detail = "was already used for an earlier replay; use a new key";
             return same.ok_or_else(|| Problem::with_field(Code::Conflict, "Idempotency-Key", detail));
         }
-        if let Some(Selected { selection, events: matched, until }) = counted {
+        if let Some(Selected { selection, events: matched, until, .. }) = counted {
             let replay = Replay {
                 version: last.map_or(0, |last| last.version) + 1,
                 id,

@@ -8,7 +8,7 @@ use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::store::history::EventState;
 use recadero_core::store::records::{Attempt, AttemptRow, Consequence, Endpoint};
 
-use super::event::event_state::Wait;
+use super::event::event_state::{Wait, badge};
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::{Timestamp, duration_ms};
 use crate::widgets::{event_names, result};
@@ -30,8 +30,8 @@ pub struct AttemptSummary {
     pub result: String,
     pub duration: String,
     pub next: Option<Next>,
-    /// In a list of events, whether this one is held at present.
-    pub is_held: bool,
+    /// What the receiver answered, such as `HTTP 200`, if `result` does not say.
+    pub answer: Option<String>,
     /// When a retry was planned. It is shown only while the event waits for it.
     retry_ms: Option<u64>,
 }
@@ -92,7 +92,10 @@ impl AttemptSummary {
             result: result::label(texts, &row, endpoint.config.timeout_under(&service.policy)),
             duration: duration_ms(row.duration_ms),
             next,
-            is_held: false,
+            answer: match row.outcome {
+                Outcome::Delivered => row.status.map(|status| format!("HTTP {status}")),
+                Outcome::Failed(_) | Outcome::Skipped(_) => None,
+            },
             retry_ms: if is_automatic { None } else { attempt.next_attempt_ms },
             event_id: row.event_id,
         }
@@ -106,19 +109,23 @@ impl AttemptSummary {
         }
     }
 
-    /// For a row that stands for its event, replaces what followed the attempt by what the event does at present.
+    /// For a row that stands for its event, shows the state of the event, with the failure as its cause.
     pub fn show_present(&mut self, texts: &Texts, endpoint: &Endpoint, records: &StoredRecords) {
         let wait = Wait::of(endpoint, records.located.as_ref(), records.attempts.first());
         let is_stopped = endpoint.paused || endpoint.disabled.is_some();
-        let text = records.state().map(|state| match state {
-            EventState::Waiting if self.is_split && !is_stopped => texts.batches.after_split,
-            EventState::Waiting => texts.log.on_hold,
-            EventState::Dropped(_) => texts.log.dropped,
-            EventState::Delivered => texts.log.delivered_earlier,
-            EventState::Skipped(_) => texts.event.skipped,
-        });
-        self.next = text.map(|text| Next { text, at: None });
-        self.is_held = wait == Some(Wait::Held);
+        self.next = None;
+        if let Some(state) = records.state() {
+            let (class, label) = match state {
+                EventState::Waiting if wait == Some(Wait::Held) => ("warn", texts.log.held),
+                EventState::Delivered => ("healthy", texts.log.delivered_earlier),
+                _ => badge(texts, Some(state)),
+            };
+            self.class = class;
+            self.answer = Some(std::mem::replace(&mut self.result, label.to_owned()));
+            if state == EventState::Waiting && self.is_split && !is_stopped {
+                self.next = Some(Next { text: texts.batches.after_split, at: None });
+            }
+        }
         if !is_stopped {
             self.add_retry(texts, wait);
         }

@@ -27,7 +27,7 @@ use super::attempt_summary::path_segment;
 use super::contacts;
 use super::event_log::{Column, EventLog, LoggedEvent, Position};
 use super::replay_progress::ReplayProgress;
-use super::send_again::SendAgain;
+use super::send_again::{SendAgain, may_resend};
 use super::views::Views;
 use crate::frame::page::{Page, show};
 use crate::texts::Texts;
@@ -36,6 +36,7 @@ use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::continuation::Continuation;
 use crate::widgets::list_page::PageLinks;
 use crate::widgets::panel::Panel;
+use crate::widgets::periods::Periods;
 use crate::widgets::sort::Heading;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::{event_names, list_page, result, time_field};
@@ -82,6 +83,9 @@ struct Attempts {
     /// The same part, if nothing has matched so far.
     continuation: Option<Continuation>,
     progress: ReplayProgress,
+    periods: Periods,
+    may_resend: bool,
+    /// `None` if the list has a filter that a replay lacks.
     send_again: Option<SendAgain>,
     /// The queries of other pages: the newest one without and with automatic updates, and the one that counts new attempts.
     newest: String,
@@ -144,7 +148,8 @@ async fn list(
     } else {
         texts.replay.all
     };
-    let send_again = SendAgain::new(&page, &endpoint, path, query.to_selection(&endpoint.config), what);
+    let selection = query.to_selection(&endpoint.config);
+    let send_again = selection.map(|selection| SendAgain::of_log(&service, &page, path, selection, what));
     let count_new = query.to_url_query("after", &log.newest.to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
     let extent = service.log_extent(&at.workspace, &endpoint).await?;
@@ -197,6 +202,8 @@ async fn list(
         older,
         continuation,
         progress: ReplayProgress::find(&service, &page, &at).await?,
+        periods: Periods::new(&page, service.now_ms()),
+        may_resend: may_resend(&page, &endpoint),
         send_again,
         newest: query.to_url_query("", ""),
         count_new,

@@ -21,15 +21,17 @@ use recadero_core::store::seek::Seek;
 use super::attempt_summary::path_segment;
 use super::contacts;
 use super::replay_progress::ReplayProgress;
-use super::send_again::SendAgain;
+use super::send_again::{SendAgain, may_resend};
 use super::views::{View, Views};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Page, show};
 use crate::texts::{Text, Texts};
+use crate::webhooks::enable::may_enable;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::list_page::{ListPage, PageLinks};
 use crate::widgets::panel::Panel;
+use crate::widgets::periods::Periods;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::{event_names, list_page, time_field};
 
@@ -61,13 +63,15 @@ struct DroppedEvents {
     links: PageLinks,
     panel: Panel,
     send_again: Option<SendAgain>,
+    /// The text and the query of a link to the discarded events, which that button leaves out.
+    discarded: Option<(String, String)>,
     progress: ReplayProgress,
+    periods: Periods,
     /// Event types to filter by, with their names.
     event_types: Vec<(String, String)>,
     /// Whether events can be resent.
     may_resend: bool,
-    /// Whether enabling comes first: it restores the events in order, and resending would put them behind newer ones.
-    is_disabled: bool,
+    may_enable: bool,
 }
 
 struct Row {
@@ -101,7 +105,18 @@ async fn list(
         format!("{}/dropped{}{query}", tab.path, if query.is_empty() { "" } else { "?" })
     };
     let dropped = service.dropped(&at.workspace, &at.endpoint, &filters.to_api(), 0, usize::MAX).await?;
-    let send_again = SendAgain::new(&page, &endpoint, &tab.path, filters.to_selection(), texts.replay.these_dropped);
+    let progress = ReplayProgress::find(&service, &page, &at).await?;
+    let may_resend = may_resend(&page, &endpoint);
+    let mut send_again = None;
+    if may_resend && !dropped.is_empty() && !progress.is_running() {
+        send_again = resend_button(&service, &page, &at, &tab.path, &filters).await?;
+    }
+    let mut discarded = None;
+    if may_resend && filters.reason.is_none() && service.can_exclude_discarded() {
+        let events = dropped.iter().filter(|event| matches!(event.dropped, Some((DropReason::Discarded, _)))).count();
+        let query = Filters { reason: Some(DropReason::Discarded), ..filters.clone() }.to_url_query("");
+        discarded = (events > 0).then(|| ((texts.dropped.show_discarded)(events as u64), query));
+    }
     let count = (texts.log.events)(dropped.len());
     let dropped = seek.select(dropped.into_iter(), PAGE_ROWS + 1, |event, seq| event.seq.cmp(seq));
     let Some(list) = ListPage::new(&seek, dropped, PAGE_ROWS, |row| row.seq.to_string()) else {
@@ -129,14 +144,32 @@ async fn list(
         links,
         filters,
         send_again,
-        progress: ReplayProgress::find(&service, &page, &at).await?,
+        discarded,
+        progress,
+        periods: Periods::new(&page, service.now_ms()),
         event_types: event_names::options(texts, &service.event_types),
-        may_resend: page.may_write() && !endpoint.paused,
-        is_disabled: endpoint.disabled.is_some(),
+        may_resend,
+        may_enable: may_enable(&page, &endpoint),
         texts,
         page,
     };
     Ok(show(&list))
+}
+
+/// Counts as the confirmation does. `None` if the button would send nothing.
+async fn resend_button(
+    service: &Service,
+    page: &Page,
+    at: &EndpointPath,
+    path: &str,
+    filters: &Filters,
+) -> Result<Option<SendAgain>, Problem> {
+    let Some(selection) = filters.to_selection() else { return Ok(None) };
+    let mut counted = selection.clone();
+    counted.move_to_arrivals(service, at).await?;
+    let events = service.plan_from(at, counted.to_filter(service)?).await?.events;
+    let label = (page.texts.replay.counted)(events);
+    Ok((events > 0).then(|| SendAgain::named(page, path, &page.context.path, selection, label)))
 }
 
 /// `None` if the event was not dropped.

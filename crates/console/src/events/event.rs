@@ -27,11 +27,13 @@ use self::place::QueuePlaceView;
 use self::unblock::{event_path, skip_label};
 use super::dropped::reason_name;
 use super::retries::is_held;
+use super::send_again::may_resend;
 use super::{contacts, workspace_event};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::frame::problem;
 use crate::texts::{Text, Texts};
+use crate::webhooks::enable::may_enable;
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::event_names;
 use crate::widgets::timestamp::{Timestamp, duration};
@@ -70,6 +72,8 @@ struct EventPage {
     is_incomplete: bool,
     gaps: Vec<(Timestamp, Timestamp)>,
     can_resend: bool,
+    /// Whether it was dropped, and the webhook has to be enabled first.
+    can_enable: bool,
     can_retry: bool,
     /// Whether it has failed and is first in its lane, and the user may skip it.
     can_skip: bool,
@@ -181,10 +185,11 @@ async fn event(
         is_incomplete,
         gaps: gaps.iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect(),
         // An event that is in the queue is sent anyway, and one that was skipped would be skipped again.
-        can_resend: may_act
+        can_resend: may_resend(&page, &endpoint)
             && stored.is_some()
             && wait.is_none()
             && !matches!(state, Some(EventState::Waiting | EventState::Skipped(_))),
+        can_enable: may_enable(&page, &endpoint) && stored.is_some() && matches!(state, Some(EventState::Dropped(_))),
         can_retry: may_act && (is_due_later || is_first && endpoint.is_in_pause(service.now_ms())),
         can_skip: may_act && (awaits_retry || wait == Some(Wait::Held) && holds_events(&endpoint)),
         skip_label: skip_label(texts, &endpoint),

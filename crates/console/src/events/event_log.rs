@@ -50,12 +50,12 @@ impl LoggedEvent {
     }
 }
 
-/// How many events the log has, whatever the filter. One that failed and was then delivered counts as both.
+/// How many events and failed attempts the log has, whatever the filter.
 #[derive(Clone, Copy)]
 pub struct Totals {
     pub all: u64,
     pub delivered: u64,
-    pub failed: u64,
+    pub failed_attempts: u64,
     /// The time before which the log lacks attempts, if it lacks any.
     pub since_ms: Option<u64>,
 }
@@ -191,8 +191,10 @@ impl EventLog {
             let filter = Filter { outcome, ..Filter::default() };
             events.iter().filter(|event| event.attempts.iter().any(|attempt| matches(&filter, attempt))).count() as u64
         };
-        let totals =
-            Totals { all: count(None), delivered: count(Some("delivered")), failed: count(Some("failed")), since_ms };
+        let failed = Filter { outcome: Some("failed"), ..Filter::default() };
+        let attempts = events.iter().flat_map(|event| &event.attempts);
+        let failed_attempts = attempts.filter(|attempt| matches(&failed, attempt)).count() as u64;
+        let totals = Totals { all: count(None), delivered: count(Some("delivered")), failed_attempts, since_ms };
         events.retain(|event| event.matching.is_some());
         Self { events, newest, complete_from, totals, older, is_selection: false, is_incomplete: false }
     }

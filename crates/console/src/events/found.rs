@@ -1,6 +1,6 @@
 //! A list of a workspace's events with what became of each: the newest, or those that a search has found.
 //!
-//! The list always says how far the search has looked, so that "no event" can be believed.
+//! The list says how far the search has looked, so that "no event" can be believed. Below a complete result, that is folded away.
 
 use std::sync::Arc;
 
@@ -60,6 +60,8 @@ pub struct Reach {
     pub notes: Vec<(String, Option<Timestamp>)>,
     pub gaps: Vec<(Timestamp, Timestamp)>,
     pub is_incomplete: bool,
+    /// Whether a limit of the search may have hidden events.
+    is_cut_short: bool,
 }
 
 struct Row {
@@ -119,6 +121,7 @@ impl FoundEvents {
         }
         if found.events.len() > STORED_ROWS_MAX {
             reach.notes.push(((own.newest)(STORED_ROWS_MAX, found.events.len()), None));
+            reach.is_cut_short = true;
             found.events.truncate(STORED_ROWS_MAX);
         }
         Ok(Self {
@@ -179,12 +182,17 @@ fn why_nothing(texts: &Texts, query: &SearchQuery, reach: &SearchReach) -> Text 
 impl Reach {
     pub fn of(service: &Service, texts: &Texts, searched: &SearchReach) -> Self {
         let gaps = searched.gaps.iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect();
-        let mut reach = Self { notes: Vec::new(), gaps, is_incomplete: searched.is_incomplete };
+        let mut reach = Self { notes: Vec::new(), gaps, is_incomplete: searched.is_incomplete, is_cut_short: false };
         reach.add_log(service, texts, searched.kept_since_ms);
         if let Some(stored) = &searched.stored {
             reach.add_store(service, texts, stored);
         }
         reach
+    }
+
+    /// Whether something may be missing from the result.
+    pub fn is_in_doubt(&self) -> bool {
+        self.is_incomplete || self.is_cut_short || !self.gaps.is_empty()
     }
 
     fn add_log(&mut self, service: &Service, texts: &Texts, kept_since_ms: Option<u64>) {
@@ -198,6 +206,10 @@ impl Reach {
     /// Adds how far a search of the store has looked.
     fn add_store(&mut self, service: &Service, texts: &Texts, stored: &StoredEvents) {
         let own = &texts.workspace_events;
+        self.is_cut_short = stored.complete_since_ms.is_some()
+            || stored.endpoints.is_some()
+            || stored.waiting_left > 0
+            || stored.unfinished.left > 0;
         self.notes.push(((own.searched)(&duration(service.policy.limits.log_age)), None));
         if let Some(since_ms) = stored.complete_since_ms {
             self.notes.push((own.complete_since.to_owned(), Some(Timestamp(since_ms))));

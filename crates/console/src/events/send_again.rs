@@ -1,4 +1,4 @@
-//! *Send again*: resends the events that the filters of a list select. The user first sees how many they are, and then their
+//! *Resend*: resends the events that a list or a count selects. The user confirms their number and period, and then sees their
 //! progress.
 
 use std::sync::Arc;
@@ -14,6 +14,7 @@ use recadero_api::history::replays::{LeftOut, ReplayPlan};
 use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::ReplayFilter;
 use uuid::Uuid;
@@ -31,28 +32,51 @@ mod selection;
 
 pub use selection::Selection;
 
-/// The button above a list.
+/// A button that leads to the confirmation.
 #[derive(Template)]
 #[template(path = "console/send_again.html")]
 pub struct SendAgain {
     page: Page,
     /// The path of the endpoint's page.
     path: String,
-    /// `None` if the list has a filter that a replay lacks.
-    selection: Option<Selection>,
-    /// What the button does.
-    what: Text,
+    selection: Selection,
+    label: String,
+    /// The page to return to, with its filters.
+    origin: String,
+    /// What the button does, if its label does not say.
+    hint: Option<Text>,
+    /// Whether the owner can add the events that were skipped or discarded.
+    offers_discarded: bool,
 }
 
 /// The template escapes its values.
 impl HtmlSafe for SendAgain {}
 
 impl SendAgain {
-    /// `None` if the user cannot resend events.
-    pub fn new(page: &Page, endpoint: &Endpoint, path: &str, selection: Option<Selection>, what: Text) -> Option<Self> {
-        let may_resend = page.may_write() && !endpoint.paused;
-        may_resend.then(|| Self { page: page.clone(), path: path.to_owned(), selection, what })
+    /// A button whose label names its events.
+    pub fn named(page: &Page, path: &str, origin: &str, selection: Selection, label: String) -> Self {
+        Self {
+            page: page.clone(),
+            path: path.to_owned(),
+            selection,
+            label,
+            origin: origin.to_owned(),
+            hint: None,
+            offers_discarded: false,
+        }
     }
+
+    /// The button above the log. Only the confirmation counts its events, because that can take seconds.
+    pub fn of_log(service: &Service, page: &Page, path: &str, selection: Selection, hint: Text) -> Self {
+        let offers_discarded = service.can_exclude_discarded() && selection.dropped != Some(false);
+        let label = page.texts.replay.title.to_owned();
+        Self { hint: Some(hint), offers_discarded, ..Self::named(page, path, &page.context.path, selection, label) }
+    }
+}
+
+/// Whether pages offer to resend events. A disabled webhook is enabled first, which keeps the order that a resend would lose.
+pub fn may_resend(page: &Page, endpoint: &Endpoint) -> bool {
+    page.may_write() && endpoint.status() == EndpointStatus::Enabled
 }
 
 #[derive(Template)]
@@ -62,8 +86,8 @@ struct NothingToSend {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     sentences: Vec<String>,
-    /// The list, below the console's path.
-    list: String,
+    /// The page with the button, below the console's path.
+    back: String,
 }
 
 pub fn routes() -> Router<Arc<Service>> {
@@ -91,32 +115,33 @@ async fn replay(
     };
     filter.until_ms = Some(filter.period().end.min(counted_until_ms));
     filter.ended_before_ms = Some(counted_until_ms);
+    let plan = if selection.is_only_recent {
+        service.plan_from(&at, filter).await?
+    } else {
+        service.plan_replay(&at, filter).await?
+    };
     if form.get("confirmed").is_empty() {
-        let plan = service.plan_replay(&at, filter).await?;
+        // The confirmation selects what was counted, even if the archive returns or the format is raised meanwhile.
+        selection.is_only_recent |= matches!(plan.left_out, Some(LeftOut::Unreadable(_) | LeftOut::Uncounted));
+        selection.excludes_discarded = plan.filter.exclude_discarded;
         let page = page.in_workspace(&service, &at.workspace).await?;
         return Ok(ask(page, &at, &endpoint, &selection, &plan, form.get("list")));
     }
-    // Whoever has confirmed the recent events gets only those, and whoever has confirmed all gets all or an error.
-    if form.get("only_recent").is_empty() {
-        let plan = service.plan_replay(&at, filter).await?;
-        if let Some(LeftOut::Unreadable(problem)) = plan.left_out {
-            return Err(problem);
-        }
-        filter = plan.filter;
+    // Whoever has confirmed all events gets all or an error.
+    if let Some(LeftOut::Unreadable(problem)) = plan.left_out {
+        return Err(problem);
     }
     // With the key, a form that is sent twice only starts one replay.
     let key = Uuid::parse_str(form.get("key")).unwrap_or_else(|_| Uuid::new_v4());
     let key = IdempotencyKey(Some(key.to_string()));
-    let replay = service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
-    let started = match replay.matched {
-        0 => page.texts.replay.started_uncounted.to_owned(),
-        matched => (page.texts.replay.started)(matched),
-    };
+    let replay = service.start_replay(&at.workspace, &at.endpoint, &key, plan.filter).await?;
+    let texts = &page.texts.replay;
+    let started = if plan.is_estimate { texts.started_uncounted.to_owned() } else { (texts.started)(replay.matched) };
     let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
     Ok(flash.redirect(&page, &list_of(page.texts, &at, &replay.filter).0))
 }
 
-/// Asks for confirmation, or says that there is nothing to send. `origin` is the list with its filters.
+/// Asks for confirmation, or says that there is nothing to send. `origin` is the page with the button.
 fn ask(
     page: Page,
     at: &EndpointPath,
@@ -127,44 +152,47 @@ fn ask(
 ) -> Response {
     let texts = page.texts;
     let (list, list_name) = list_of(texts, at, &plan.filter);
-    let list = origin
-        .strip_prefix(page.base())
-        .filter(|path| path.starts_with(&endpoint_path(at)))
-        .map_or(list, str::to_owned);
+    let back = origin.strip_prefix(page.base()).filter(|path| path.starts_with(&endpoint_path(at)));
+    let back = back.unwrap_or(&list).to_owned();
     let mut breadcrumbs = page.breadcrumbs(vec![
         Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(at)) },
-        Breadcrumb { name: list_name.to_owned(), path: Some(list.clone()) },
+        Breadcrumb { name: list_name.to_owned(), path: Some(list) },
     ]);
-    let mut sentences = vec![selection.describe(texts), texts.replay.left_out.to_owned()];
-    if selection.dropped == Some(true) && plan.filter.archive {
-        sentences.push(texts.replay.delivered_left_out.to_owned());
+    let mut sentences = vec![selection.describe(texts)];
+    if selection.dropped != Some(false) && selection.reason.is_none() {
+        let replay = &texts.replay;
+        sentences.push(
+            if selection.excludes_discarded { replay.without_discarded } else { replay.with_discarded }.to_owned(),
+        );
     }
-    if selection.since_ms.is_some() || selection.until_ms.is_some() {
-        sentences.push(texts.replay.by_arrival.to_owned());
+    if selection.dropped != Some(true) {
+        sentences.push(texts.replay.left_out.to_owned());
+        if selection.since_ms.is_some() || selection.until_ms.is_some() {
+            sentences.push(texts.replay.by_arrival.to_owned());
+        }
     }
     let warning = warning(texts, plan);
     if plan.events == 0 && !plan.is_estimate {
         sentences.extend(warning);
-        breadcrumbs.push(Breadcrumb::current(texts.replay.send_again));
-        return show_as(StatusCode::UNPROCESSABLE_ENTITY, &NothingToSend { page, breadcrumbs, texts, sentences, list });
+        breadcrumbs.push(Breadcrumb::current(texts.replay.title));
+        return show_as(StatusCode::UNPROCESSABLE_ENTITY, &NothingToSend { page, breadcrumbs, texts, sentences, back });
     }
     sentences.push(texts.replay.order.to_owned());
     sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
     let mut fields = selection.fields();
     fields.extend(plan.filter.ended_before_ms.map(|at_ms| ("counted_until", at_ms.to_string())));
     fields.extend([("key", Uuid::new_v4().to_string()), ("confirmed", "1".to_owned())]);
-    if let Some(LeftOut::Unreadable(_) | LeftOut::Uncounted) = plan.left_out {
-        fields.push(("only_recent", "1".to_owned()));
-    }
+    let since_ms = selection.since_ms.or(plan.since_ms).unwrap_or(0).max(endpoint.config.created_ms);
     let title = if plan.is_estimate { texts.replay.question_estimated } else { texts.replay.question };
     let question = Question {
         title: title(plan.events),
         warning,
+        period: plan.filter.until_ms.map(|until_ms| (Timestamp(since_ms), Timestamp(until_ms))),
         effects: sentences,
         fields,
         button: texts.actions.resend.to_owned(),
         action: format!("{}/replay", endpoint_path(at)),
-        cancel: list,
+        cancel: back,
         ..Question::default()
     };
     question.show(page, breadcrumbs)

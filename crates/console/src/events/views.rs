@@ -52,7 +52,7 @@ impl Views {
             (View::Sent, "attempts", labels.sent, totals.all),
             (View::Delivered, "attempts?outcome=delivered", labels.delivered, totals.delivered),
             (View::Waiting, "queue", labels.waiting, endpoint.backlog_events),
-            (View::Failed, "attempts?outcome=failed", labels.failed, totals.failed),
+            (View::Failed, "attempts?outcome=failed", texts.figures.failed, totals.failed_attempts),
             (View::Dropped, "dropped", labels.dropped, endpoint.dropped.events),
         ];
         let link = |(view, page, label, count)| Link {

@@ -14,6 +14,7 @@ use recadero_api::{Problem, Service};
 use super::found::{FoundEvents, SearchQuery};
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
+use crate::widgets::periods::Periods;
 use crate::widgets::{event_names, time_field};
 
 #[derive(Template)]
@@ -24,6 +25,7 @@ struct WorkspaceEvents {
     texts: &'static Texts,
     path: String,
     query: SearchQuery,
+    periods: Periods,
     /// Event types to filter by, with their names.
     event_types: Vec<(String, String)>,
     /// `None` if the period is empty.
@@ -56,6 +58,7 @@ async fn list(
         texts: page.texts,
         path: format!("{}/workspaces/{workspace}/events", page.base()),
         query,
+        periods: Periods::new(&page, service.now_ms()),
         event_types: event_names::options(page.texts, &service.event_types),
         found,
         page,

@@ -157,7 +157,8 @@ impl RequestContext {
     /// The value of a cookie in the request.
     fn cookie(&self, headers: &HeaderMap, name: &str) -> Option<String> {
         let name = self.cookie_name(name);
-        let texts = headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
+        // Other sites of the domain can add cookies with any bytes to the same header.
+        let texts = headers.get_all(header::COOKIE).iter().map(|value| String::from_utf8_lossy(value.as_bytes()));
         let mut cookies = texts.flat_map(Cookie::split_parse_encoded).filter_map(Result::ok);
         cookies.find(|cookie| cookie.name() == name).map(|cookie| cookie.value().to_owned())
     }

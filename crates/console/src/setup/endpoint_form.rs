@@ -56,6 +56,8 @@ struct Form {
     title: Text,
     /// The statuses that count as delivered.
     statuses: String,
+    /// `None` if the operator does not let owners choose them.
+    success_hint: Option<String>,
     /// The time limit of an attempt.
     timeout: String,
     timeout_hint: String,
@@ -336,14 +338,20 @@ async fn show_form(
             subject.choices = subject.choices.drain(..).map(|choice| choice.with_sample(types)).collect();
         }
     }
+    let success = match fields.parse_success() {
+        Ok(Some(own)) if service.policy.endpoint_success => own,
+        _ => service.policy.success,
+    };
+    let success_hint = (texts.endpoint_form.success_hint)(&(texts.settings.statuses)(service.policy.success));
     let form = Form {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(title)]),
         texts,
         title,
-        statuses: match fields.success.filter(|_| service.policy.endpoint_success).unwrap_or(service.policy.success) {
+        statuses: match success {
             SuccessRule::Exactly200 => "200 OK".to_owned(),
             rule => (texts.settings.statuses)(rule),
         },
+        success_hint: service.policy.endpoint_success.then_some(success_hint),
         timeout: duration(timeout),
         timeout_hint: (texts.endpoint_form.timeout_hint)(&duration(service.policy.timeout), longest.as_secs()),
         timeout_seconds_max: longest.as_secs(),

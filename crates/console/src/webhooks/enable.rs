@@ -1,7 +1,7 @@
 //! Enables an endpoint, after asking what its receiver should get of the events that it has missed.
 //!
 //! The first of these events shows whether the receiver works. The response waits for its attempt, so that the result is on
-//! the next page without a script. Rejected: a test event, which a production system would store like any other.
+//! the next page without a script. A test event is sent only on request, because a production system may store it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +16,7 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Code, Problem, Service, audit};
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::reporting::audit::AuditAction;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
@@ -25,6 +26,7 @@ use super::actions::origin;
 use super::delay::Delay;
 use super::figures::{Figures, Undelivered};
 use super::questions::{self, endpoint_path, from_field};
+use super::quick_test::{Place, QuickTest};
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;
 use crate::frame::page::Page;
@@ -54,6 +56,11 @@ enum FirstEvent {
 
 pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/enable", get(ask).post(enable))
+}
+
+/// Whether pages offer to enable the endpoint.
+pub fn may_enable(page: &Page, endpoint: &Endpoint) -> bool {
+    page.may_write() && endpoint.status() == EndpointStatus::Disabled
 }
 
 async fn ask(
@@ -89,6 +96,7 @@ async fn ask(
     let question = Question {
         title: title(&WebhookName::of(&endpoint.config).text()),
         figures: (waiting + dropped > 0).then_some(figures),
+        test: QuickTest::find(&service, &page, &at, &endpoint, Place::Enable).await?,
         effects,
         legend: texts.legend,
         choices: choices(&service, page.texts, waiting, restorable),

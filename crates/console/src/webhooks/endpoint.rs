@@ -1,6 +1,6 @@
 //! The first page of an endpoint: its state, queue and error quota, and the last 24 hours.
 //!
-//! The part that changes is in `live`. The charts are refreshed every minute.
+//! The part that changes is in `live`.
 
 use std::sync::Arc;
 
@@ -22,8 +22,6 @@ use crate::setup::client_certificate::expiry;
 use crate::setup::exclusions::Exclusions;
 use crate::setup::secret::Snippets;
 use crate::texts::{Text, Texts};
-use crate::widgets::chart;
-use crate::widgets::chart::Chart;
 use crate::widgets::panel::Panel;
 use crate::widgets::timestamp::Timestamp;
 
@@ -37,10 +35,6 @@ struct EndpointPage {
     certificate: Option<(Text, Timestamp)>,
     exclusions: Option<Exclusions>,
     live: Live,
-    /// Whether the charts have anything to show.
-    has_attempts: bool,
-    attempts_per_hour: Chart,
-    durations: Chart,
     /// Receivers that confirm the URL, while it has to be verified.
     snippets: Option<Snippets>,
     panel: Panel,
@@ -60,7 +54,6 @@ async fn endpoint(
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let live = Live::find(&service, &page, &at.workspace, &endpoint).await?;
-    let hours = service.hours(&at.workspace, &at.endpoint).await?;
     let tab = EndpointTab::new(&page, &at, &endpoint, live.state, Tab::Overview);
     Ok(show(&EndpointPage {
         texts,
@@ -73,9 +66,6 @@ async fn endpoint(
             _ => Exclusions::find(&service, &page, &at.workspace, &endpoint).await?,
         },
         live,
-        has_attempts: hours.iter().any(|hour| hour.delivered + hour.failed > 0),
-        attempts_per_hour: chart::attempts_per_hour(texts, &hours),
-        durations: chart::durations(texts, &hours),
         snippets: endpoint.config.unverified.then(|| Snippets::new(texts, service.policy.signature.as_deref())),
         page,
     }))

@@ -1,4 +1,4 @@
-//! The part of an endpoint's first page that changes: its state, figures, error quota and latest attempts.
+//! The part of an endpoint's first page that changes: its state, figures, error quota, latest attempts and charts.
 //!
 //! The browser polls it every two seconds. An open page therefore costs a few bounded reads, holds no connection, and
 //! misses nothing after a pause. Rejected: pushing updates over a connection. If the state has changed, the response
@@ -34,6 +34,7 @@ use crate::events::event_log::{Column, EventLog, LoggedEvent};
 use crate::events::retries::{Retries, retries};
 use crate::frame::page::{Page, show};
 use crate::texts::Texts;
+use crate::widgets::chart::{self, Chart};
 use crate::widgets::sort::{Column as _, Heading};
 use crate::widgets::timestamp::duration_ms;
 
@@ -61,6 +62,8 @@ pub struct Live {
     quota: Option<Quota>,
     headings: [Heading; 2],
     events: Vec<LoggedEvent>,
+    /// They come from the same read as the figures, so both agree. `None` without attempts.
+    charts: Option<[Chart; 2]>,
     /// The new head and a sentence about the change, if the state is not the one that the page shows.
     change: Option<(EndpointHead, String)>,
 }
@@ -120,11 +123,14 @@ impl Live {
         if delay.as_ref().is_some_and(|delay| delay.is_warning) {
             story.tell_behind();
         }
+        let hours = service.hours(workspace, &endpoint.id).await?;
+        let has_attempts = hours.iter().any(|hour| hour.delivered + hour.failed > 0);
         Ok(Self {
             texts,
             state,
             story,
-            figures: figures.with_attempts(&service.hours(workspace, &endpoint.id).await?),
+            figures: figures.with_attempts(&hours),
+            charts: has_attempts.then(|| [chart::attempts_per_hour(texts, &hours), chart::durations(texts, &hours)]),
             delay,
             suggestion: round_trip_ms.map(|ms| (texts.batches.suggestion)(&duration_ms(ms))),
             may_hide_failures,

@@ -2,7 +2,8 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::endpoints::lost::Lost;
+use recadero_api::endpoints::health::{Health, HealthState};
+use recadero_api::request::path::EndpointPath;
 use recadero_api::workspace::audit_log::AuditFilter;
 use recadero_api::{Problem, Service};
 use recadero_core::failures::count_causes;
@@ -15,15 +16,21 @@ use recadero_core::store::seek::Seek;
 use recadero_texts::Explanation;
 
 use super::failures_by_webhook;
+use super::missing::Missing;
+use super::quick_test::{Place, QuickTest};
 use super::state::State;
 use crate::events::attempt_summary::path_segment;
 use crate::frame::page::Page;
+use crate::setup::accept_status::AcceptStatus;
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::{body, result};
 
 /// The number of entries of the audit log, newest first, that may say who disabled an endpoint.
 const AUDIT_ENTRIES: usize = 100;
+
+/// The headline counts the waiting events once the oldest has waited for this long.
+const BACKLOG_AGE_MIN_MS: u64 = 10_000;
 
 /// A part of a page.
 #[derive(Template)]
@@ -43,7 +50,9 @@ pub struct Story {
     /// The most important one is first.
     actions: Vec<Action>,
     quota: Option<ExceededQuota>,
-    lost: Option<LostNote>,
+    missing: Missing,
+    /// With it, the page shows the steps of a repair: what went wrong, *Test* and *Enable*.
+    test: Option<QuickTest>,
 }
 
 /// The template escapes its values.
@@ -51,6 +60,7 @@ impl HtmlSafe for Story {}
 
 struct Failure {
     explanation: Explanation,
+    accept: Option<AcceptStatus>,
     /// The result in a few words.
     label: String,
     has_response: bool,
@@ -60,21 +70,10 @@ struct Failure {
     path: String,
 }
 
-/// The events that were lost in an outage.
-struct LostNote {
-    count: String,
-    advice: Text,
-    events: u64,
-    copies: Option<String>,
-    is_archive_incomplete: bool,
-    last: Timestamp,
-}
-
-enum Action {
-    /// Leads to the page where the owner can do something.
-    Link { label: Text, path: String },
-    /// Asks whether to resend all dropped events.
-    Recover { label: String, path: String, csrf: String },
+/// Leads to the page where the owner can do something.
+struct Action {
+    label: Text,
+    path: String,
 }
 
 /// The failures for which an endpoint was disabled.
@@ -93,6 +92,7 @@ impl Story {
         state: State,
     ) -> Result<Self, Problem> {
         let path = endpoint_path(page, workspace, endpoint);
+        let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
         let is_about_failure = !matches!(state, State::Paused | State::Unverified | State::Postponed);
         let mut story = Self {
             texts: page.texts,
@@ -104,7 +104,8 @@ impl Story {
             times: Vec::new(),
             actions: Vec::new(),
             quota: None,
-            lost: None,
+            missing: Missing::find(service, page, &at, endpoint, state).await?,
+            test: QuickTest::find(service, page, &at, endpoint, Place::Overview).await?,
         };
         match endpoint.disabled.filter(|_| state != State::Paused) {
             Some(disabled) => story.tell_disabled(service, page, workspace, endpoint, disabled).await?,
@@ -113,10 +114,7 @@ impl Story {
         if state == State::Excluding {
             let (texts, counts) = (&page.texts.exclusions, service.condition_counts(workspace, &endpoint.id).await?);
             story.facts.push((texts.all)(counts.excluded));
-            story.actions.push(Action::Link { label: texts.review, path: format!("{path}/settings") });
-        }
-        if let Some(lost) = service.lost(workspace, endpoint).await? {
-            story.tell_lost(page, &path, &lost);
+            story.actions.push(Action { label: texts.review, path: format!("{path}/settings") });
         }
         if !page.may_write() {
             story.actions.clear();
@@ -134,7 +132,7 @@ impl Story {
 
     /// The number of lost events that it tells of.
     pub fn lost_events(&self) -> u64 {
-        self.lost.as_ref().map_or(0, |lost| lost.events)
+        self.missing.lost.as_ref().map_or(0, |lost| lost.events)
     }
 
     /// Whether it may take reading the logs of the quota's window.
@@ -143,10 +141,14 @@ impl Story {
     }
 
     fn tell_enabled(&mut self, service: &Service, page: &Page, path: &str, endpoint: &Endpoint) {
-        let (texts, dropped) = (&page.texts.overview, endpoint.dropped.events);
-        let missing = (texts.missing)(dropped);
+        let texts = &page.texts.overview;
+        let missing = (texts.missing)(endpoint.dropped.missed());
+        let catching_up = (texts.catching_up)(endpoint.backlog_events);
+        let has_backlog = endpoint.oldest_ms.is_some_and(|at_ms| at_ms + BACKLOG_AGE_MIN_MS < service.now_ms())
+            || Health::of(endpoint, service).state == HealthState::Starting;
         let (title, next) = match self.state {
             State::New => (texts.new, Some(texts.new_next)),
+            State::Healthy if has_backlog => (catching_up.as_str(), None),
             State::Healthy => (texts.healthy, None),
             State::Dropped => (missing.as_str(), Some(texts.missing_next)),
             State::Excluding => (page.texts.exclusions.title, None),
@@ -163,7 +165,7 @@ impl Story {
         title.clone_into(&mut self.title);
         self.facts.extend(next.map(str::to_owned));
         match (&endpoint.last_attempt, self.state) {
-            (_, State::New) => self.actions.push(Action::Link { label: texts.send_test, path: format!("{path}/test") }),
+            (_, State::New) => self.actions.push(Action { label: texts.send_test, path: format!("{path}/test") }),
             (Some(last), State::Healthy | State::Dropped) => {
                 self.times.push((page.texts.state.last_delivery, Timestamp(last.at_ms)));
             }
@@ -172,12 +174,6 @@ impl Story {
                 self.add_next_attempt(service, endpoint.next_probe_ms.or(retry_ms));
             }
             _ => {}
-        }
-        // While other events fail, recovered ones would only wait behind them.
-        let is_idle = self.state == State::Failing && endpoint.backlog_events == 0;
-        if endpoint.dropped.missed() > 0 && (self.state == State::Dropped || is_idle) {
-            let (label, path) = ((texts.recover)(dropped), format!("{path}/replay"));
-            self.actions.push(Action::Recover { label, path, csrf: page.csrf() });
         }
     }
 
@@ -200,7 +196,7 @@ impl Story {
         title.clone_into(&mut self.title);
         self.facts.extend(next.map(str::to_owned));
         self.times.push((page.texts.terms.since, Timestamp(at_ms)));
-        self.actions.push(Action::Link { label: page.texts.enable_label(endpoint), path: format!("{path}/enable") });
+        self.actions.push(Action { label: page.texts.enable_label(endpoint), path: format!("{path}/enable") });
         match reason {
             DisableReason::Quota => {
                 self.quota = Some(ExceededQuota::find(service, page, workspace, endpoint, at_ms).await?);
@@ -210,7 +206,7 @@ impl Story {
                 if let Some(held) = held_event(service, workspace, endpoint, at_ms).await? {
                     self.facts.push(texts.disabled_by_event_next.to_owned());
                     let path = format!("{path}/events/{}/skip", path_segment(&held));
-                    self.actions.push(Action::Link { label: texts.skip, path });
+                    self.actions.push(Action { label: texts.skip, path });
                 }
             }
             DisableReason::Gone | DisableReason::Unverified => {}
@@ -221,28 +217,6 @@ impl Story {
             self.add_next_attempt(service, endpoint.next_probe_ms);
         }
         Ok(())
-    }
-
-    fn tell_lost(&mut self, page: &Page, path: &str, lost: &Lost) {
-        let texts = page.texts;
-        let (label, advice) = match lost.is_archived {
-            true => (texts.mail.lost, texts.overview.lost_archived),
-            false => (texts.mail.gone, texts.overview.lost_for_good),
-        };
-        let count = format!("{label}: {}.", page.context.locale.events(lost.loss.events));
-        self.lost = Some(LostNote {
-            count,
-            advice,
-            events: lost.loss.events,
-            copies: lost.loss.includes_copies().then(|| (texts.mail.lost_copies)(lost.loss.copies)),
-            is_archive_incomplete: lost.is_archive_incomplete,
-            last: Timestamp(lost.loss.last_ms),
-        });
-        // With dropped events in the list, there is such a button already.
-        if lost.is_archived && matches!(self.state, State::Healthy | State::New) {
-            let label = texts.overview.recover_lost.to_owned();
-            self.actions.push(Action::Recover { label, path: format!("{path}/replay"), csrf: page.csrf() });
-        }
     }
 
     fn add_next_attempt(&mut self, service: &Service, at_ms: Option<u64>) {
@@ -258,6 +232,7 @@ impl Failure {
         let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.remarks, &row.detail) };
         Some(Self {
             explanation: Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&service.policy))?,
+            accept: AcceptStatus::offer(service, page, endpoint_path, &endpoint.config, row),
             label: result::label(page.texts, row, endpoint.config.timeout_under(&service.policy)),
             has_response,
             text: body::format_text(text.trim()).text,

@@ -21,6 +21,7 @@ use serde::de::IgnoredAny;
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::questions::endpoint_path;
+use super::quick_test::Place;
 use crate::access::form::FormData;
 use crate::events::event::exchange::AttemptDetails;
 use crate::frame::flash::Flash;
@@ -114,6 +115,13 @@ async fn send(
         return show_event(&service, page, &at, &endpoint, event, None).await;
     }
     let (sent, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &event.event_type, edited).await?;
+    // The other pages read the result from the log. A test that is not in the log has no number.
+    if let Some(place) = Place::parse(form.get("from"))
+        && attempt.number > 0
+        && endpoint.disabled.is_some()
+    {
+        return Ok(page.context.redirect(&place.result_path(&at)));
+    }
     page.context.flash = Some(summary(texts, &service, &endpoint, &attempt.row));
     (event.id, event.body) = (sent.id.to_string(), indent(&String::from_utf8_lossy(&sent.body)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
@@ -149,7 +157,7 @@ async fn show_event(
 
 /// The first event type with a sample that the endpoint is subscribed to, or any with a sample. If none has one, any type
 /// that is accepted.
-fn sample_type<'a>(service: &'a Service, endpoint: &'a Endpoint) -> &'a str {
+pub fn sample_type<'a>(service: &'a Service, endpoint: &'a Endpoint) -> &'a str {
     let types = service.event_types.descriptions();
     let subscribed = types.iter().find(|it| is_subscribed(&endpoint.config.events, &it.event_type));
     let described = subscribed.or(types.first()).map(|it| &it.event_type);
@@ -168,7 +176,7 @@ fn is_object(text: &str) -> bool {
     serde_json::from_str::<BTreeMap<String, IgnoredAny>>(text).is_ok()
 }
 
-fn summary(texts: &Texts, service: &Service, endpoint: &Endpoint, row: &AttemptRow) -> Flash {
+pub fn summary(texts: &Texts, service: &Service, endpoint: &Endpoint, row: &AttemptRow) -> Flash {
     match row.outcome {
         Outcome::Delivered => Flash::success((texts.test.delivered)(row.duration_ms)),
         _ => Flash::failure((texts.test.failed)(

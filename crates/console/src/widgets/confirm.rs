@@ -10,6 +10,8 @@ use recadero_api::audit;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::figures::Figures;
+use crate::webhooks::quick_test::QuickTest;
+use crate::widgets::timestamp::Timestamp;
 
 #[derive(Template)]
 #[template(path = "console/confirm.html")]
@@ -28,6 +30,10 @@ pub struct Question {
     pub warning: Option<String>,
     /// The numbers of the events that it is about.
     pub figures: Option<Figures>,
+    /// When those events were received.
+    pub period: Option<(Timestamp, Timestamp)>,
+    /// A test of the receiver, before the user decides.
+    pub test: Option<QuickTest>,
     /// What will happen, one sentence or more in each.
     pub effects: Vec<String>,
     /// What the choices are about.

@@ -1,7 +1,7 @@
 //! Points in time that a person enters.
 //!
-//! Browsers send the time of a `datetime-local` field without a time zone. It is in UTC, or in the reader's time zone if
-//! the console's script has converted the field and set the field `offset`.
+//! Browsers send the time of a `datetime-local` field without a time zone. It is in UTC, unless the field `offset` gives the
+//! zone. The console's script converts each time on its own, because the clocks can change within a period.
 
 use std::ops::Range;
 
@@ -26,16 +26,25 @@ pub fn parse(field: &'static str, text: &str, offset: &str) -> Result<Option<u64
     let seconds = if text.len() == "2026-01-31T08:00".len() { ":00" } else { "" };
     let invalid = |_| problem::with_field(Code::InvalidBody, field, ProblemReason::InvalidTime);
     let utc_ms = time::unix_ms(field, &format!("{text}{seconds}Z")).map_err(invalid)?;
-    let offset_ms = offset.parse::<i64>().unwrap_or(0).clamp(-OFFSET_MAX, OFFSET_MAX) * 60_000;
-    Ok(Some(utc_ms.saturating_add_signed(offset_ms)))
+    Ok(Some(utc_ms.saturating_add_signed(offset_ms(offset))))
 }
 
-/// Parses the day in a field into the period of that day. `None` if it is empty.
-pub fn parse_day(field: &'static str, text: &str, offset: &str) -> Result<Option<Range<u64>>, Problem> {
+/// Parses the day in a field into the period of that day. `None` if it is empty. `end_offset` is that of the next midnight.
+pub fn parse_day(
+    field: &'static str,
+    text: &str,
+    offset: &str,
+    end_offset: Option<&str>,
+) -> Result<Option<Range<u64>>, Problem> {
     if text.is_empty() {
         return Ok(None);
     }
-    Ok(parse(field, &format!("{text}T00:00"), offset)?.map(|start_ms| start_ms..start_ms + 24 * HOUR_MS))
+    let length_ms = (24 * HOUR_MS).saturating_add_signed(offset_ms(end_offset.unwrap_or(offset)) - offset_ms(offset));
+    Ok(parse(field, &format!("{text}T00:00"), offset)?.map(|start_ms| start_ms..start_ms + length_ms))
+}
+
+fn offset_ms(minutes: &str) -> i64 {
+    minutes.parse::<i64>().unwrap_or(0).clamp(-OFFSET_MAX, OFFSET_MAX) * 60_000
 }
 
 /// The value of a field that shows a time, in UTC.

@@ -24,6 +24,7 @@ use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::list_page::{ListPage, PageLinks};
+use crate::widgets::periods::Periods;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::url_query::url_query;
 use crate::widgets::webhook_name::WebhookName;
@@ -55,6 +56,7 @@ struct ActivityPage {
 #[derive(Template)]
 #[template(path = "console/audit_log.html")]
 struct AuditLog {
+    periods: Periods,
     page: Page,
     texts: &'static Texts,
     /// Whether all entries are about the same endpoint.
@@ -143,6 +145,7 @@ async fn list(
         None => BTreeMap::new(),
     };
     let log = AuditLog {
+        periods: Periods::new(&page, service.now_ms()),
         names,
         texts,
         is_of_endpoint: endpoint.is_some(),

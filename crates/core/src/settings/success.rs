@@ -42,6 +42,12 @@ impl SuccessRule {
         }
     }
 
+    /// A list of this rule's statuses and another one. `None` if that is no final status.
+    #[doc(hidden)]
+    pub fn with(self, status: u16) -> Option<Self> {
+        Self::listed(FINAL_STATUSES.filter(|known| self.accepts(*known)).chain([status]).map(Some))
+    }
+
     /// The rule in a sentence, such as `200, 204 or 302`. `any_2xx` stands for that rule, and `or` is the last separator.
     pub fn in_words(self, any_2xx: &str, or: &str) -> String {
         match self {

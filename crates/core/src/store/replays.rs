@@ -165,6 +165,10 @@ pub struct ReplayFilter {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub missed: bool,
+    /// Whether the events that the owner has skipped or discarded are left out.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub exclude_discarded: bool,
     /// Events that were delivered, skipped or dropped before this time, in Unix milliseconds.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -207,6 +211,9 @@ impl ReplayFilter {
 
     /// Whether an event is selected.
     pub fn matches(&self, event: &ResendableEvent) -> bool {
+        if self.exclude_discarded && matches!(event.dropped, Some((DropReason::Discarded, _))) {
+            return false;
+        }
         self.since_ms.is_none_or(|since_ms| event.received_ms >= since_ms)
             && self.until_ms.is_none_or(|until_ms| event.received_ms < until_ms)
             && self.archive_since_ms.is_none_or(|since_ms| event.received_ms < since_ms)

@@ -32,10 +32,10 @@ texts! {
                 AuditAction::EventsResent => { en: "Events resent", es: "Eventos reenviados" }
                 AuditAction::EventRetried => { en: "Event retried", es: "Evento reintentado" }
                 AuditAction::EventSkipped => { en: "Event skipped", es: "Evento omitido" }
-                AuditAction::ReplayStarted => { en: "Replay started", es: "Reenvío iniciado" }
-                AuditAction::ReplayCancelled => { en: "Replay cancelled", es: "Reenvío detenido" }
+                AuditAction::ReplayStarted => { en: "Resending started", es: "Reenvío iniciado" }
+                AuditAction::ReplayCancelled => { en: "Resending stopped", es: "Reenvío detenido" }
                 AuditAction::ContactErased => { en: "Contact data erased", es: "Datos de un contacto borrados" }
-                AuditAction::RejectedReplayed => { en: "Rejected events replayed", es: "Eventos rechazados reenviados" }
+                AuditAction::RejectedReplayed => { en: "Rejected events resent", es: "Eventos rechazados reenviados" }
                 AuditAction::StaffTokenRevoked => { en: "Staff token revoked", es: "Token de soporte revocado" }
             }
         }

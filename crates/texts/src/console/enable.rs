@@ -51,9 +51,9 @@ texts! {
         discard_hint(waiting: u64, retention: &str) {
             en: {
                 let waiting = count(waiting, "waiting event", "waiting events");
-                format!("Discards {waiting}. You can recover dropped events within {retention}.")
+                format!("Discards {waiting}. Discarded events stay in Dropped for {retention}.")
             },
-            es: format!("Descarta {} en espera. Tienes {retention} para recuperar lo descartado.", Es.events(waiting)),
+            es: format!("Descarta {} en espera. Lo descartado se conserva durante {retention}.", Es.events(waiting)),
         }
         /// The same if the dropped list holds only some of them.
         discard_many_hint(waiting: u64, kept: u64, retention: &str) {
@@ -69,13 +69,12 @@ texts! {
         /// Dropped events that enabling cannot restore.
         not_restorable(dropped: u64) {
             en: format!(
-                "Not included: {}, skipped, discarded, older than the last delivery, or beyond the limit of the queue. \
-                 You can recover dropped events afterwards.",
+                "Not included: {}, skipped, discarded, older than the last delivery, or beyond the limit of the queue.",
                 count(dropped, "dropped event", "dropped events"),
             ),
             es: format!(
                 "Queda fuera lo omitido, lo descartado a mano, lo anterior a la última entrega y lo que no cabe en la \
-                 cola: {}. Podrás recuperarlo después.",
+                 cola: {}.",
                 Es.events(dropped),
             ),
         }
@@ -90,8 +89,8 @@ texts! {
             es: "El primer evento está en camino. Recarga la página para ver cómo ha ido.",
         }
         restored(restored: u64) {
-            en: format!("{} restored.", count(restored, "dropped event", "dropped events")),
-            es: format!("{}.", count(restored, "evento descartado recuperado", "eventos descartados recuperados")),
+            en: format!("{} included.", count(restored, "dropped event", "dropped events")),
+            es: format!("{}.", count(restored, "evento descartado incluido", "eventos descartados incluidos")),
         }
         left(left: u64) {
             en: format!("{} left in Dropped.", En.events(left)),

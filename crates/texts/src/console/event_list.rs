@@ -7,10 +7,8 @@ texts! {
         sent { en: "Sent", es: "Enviados" }
         delivered { en: "Delivered", es: "Entregados" }
         waiting { en: "Waiting", es: "En espera" }
-        failed { en: "Failed", es: "Fallidos" }
         dropped { en: "Dropped", es: "Descartados" }
         contact { en: "Contact", es: "Contacto" }
-        resend_all { en: "Resend all", es: "Reenviar todos" }
         waiting_since { en: "Waiting since", es: "En espera desde" }
         /// Marks a test event.
         test { en: "Test", es: "Prueba" }
@@ -28,9 +26,9 @@ texts! {
         what_to_do { en: "What to do", es: "Qué hacer" }
         curl_signature {
             en: "The signature is that of this attempt. A receiver that checks webhook-timestamp refuses it after \
-                 about 5 minutes; resend the event to get a new one.",
+                 about 5 minutes.",
             es: "La firma es la de este intento. Un servidor que compruebe webhook-timestamp la rechazará pasados unos \
-                 5 minutos; reenvía el evento para obtener una nueva.",
+                 5 minutos.",
         }
         skipped_while_disabled {
             en: "Event skipped. Later events are sent when you enable the webhook.",

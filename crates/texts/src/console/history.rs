@@ -133,6 +133,10 @@ texts! {
                  intentarlo en unos minutos.",
         }
         nothing_recent { en: "No recent attempts.", es: "No hay intentos recientes." }
+        reach { en: "How far back this goes", es: "Hasta dónde llega el registro" }
+        last_hour { en: "Last hour", es: "Última hora" }
+        last_day { en: "Last day", es: "Último día" }
+        last_week { en: "Last week", es: "Última semana" }
         day { en: "Day", es: "Día" }
         find { en: "Find", es: "Buscar" }
         older { en: "Look further back", es: "Buscar más atrás" }
@@ -147,7 +151,6 @@ texts! {
         attempt_of(number: u32, max: usize) { en: format!("{number} of {max}"), es: format!("{number} de {max}") }
         retry_at { en: "Retry at", es: "Reintento a las" }
         dropped { en: "Dropped", es: "Descartado" }
-        on_hold { en: "Waiting", es: "En espera" }
         held { en: "Held", es: "Retenido" }
         automatic_try { en: "Automatic try", es: "Intento automático" }
         /// Beside the failure of a resent copy.
@@ -249,7 +252,7 @@ texts! {
             en: "Sends it after the waiting events, with the header X-Webhook-Resend: true.",
             es: "Lo envía después de los eventos en espera, con el encabezado X-Webhook-Resend: true.",
         }
-        queued_again { en: "Event queued for redelivery.", es: "El evento se volverá a enviar." }
+        queued_again { en: "Resending the event.", es: "El evento se reenviará." }
         queued_while_disabled {
             en: "Event queued. It is sent when you enable the webhook.",
             es: "Evento en cola. Se enviará cuando habilites el webhook.",
@@ -269,17 +272,17 @@ texts! {
             es: "El webhook sigue deshabilitado. Los eventos posteriores esperan hasta que lo habilites.",
         }
         skip_effect(retention: &str) {
-            en: format!("You find the skipped event in Dropped, and can resend it within {retention}."),
-            es: format!("Encontrarás el evento omitido en Descartados y podrás reenviarlo durante {retention}."),
+            en: format!("The skipped event stays in Dropped for {retention}."),
+            es: format!("El evento omitido se conserva en Descartados durante {retention}."),
         }
         skip_without_room {
-            en: "Dropped is full, so you may not be able to resend the skipped event from there.",
-            es: "La lista de Descartados está llena, así que quizá no puedas reenviar desde allí el evento omitido.",
+            en: "Dropped is full, so the skipped event may not be kept there.",
+            es: "La lista de Descartados está llena, así que quizá el evento omitido no se conserve.",
         }
         skipped_and_enabled { en: "Event skipped. Webhook enabled.", es: "Evento omitido. Webhook habilitado." }
         was_skipped {
             en: "Event skipped. Later events are being sent.",
-            es: "Evento descartado. Se envían los eventos posteriores.",
+            es: "Evento omitido. Se envían los eventos posteriores.",
         }
         timeline { en: "Attempts", es: "Intentos" }
         elsewhere { en: "Also sent to", es: "También enviado a" }
@@ -329,14 +332,13 @@ texts! {
     Dropped {
         /// Followed by a time.
         intro {
-            en: "These events were not delivered. Resend them before they expire. The oldest expires:",
-            es: "Estos eventos no se entregaron. Reenvíalos antes de que caduquen. El primero caduca:",
+            en: "These events were not delivered. The oldest expires:",
+            es: "Estos eventos no se entregaron. El primero caduca:",
         }
         empty { en: "No dropped events.", es: "Sin eventos descartados." }
         empty_hint(retention: &str) {
-            en: format!("Events that we could not deliver appear here for {retention}, and you can resend them."),
-            es: format!("Los eventos que no podamos entregar aparecerán aquí durante {retention}, y podrás \
-                         reenviarlos."),
+            en: format!("Events that we could not deliver appear here for {retention}."),
+            es: format!("Los eventos que no podamos entregar aparecerán aquí durante {retention}."),
         }
         no_matches { en: "No dropped events match these filters.", es: "Ningún evento descartado coincide." }
         /// When the events were dropped.
@@ -344,8 +346,8 @@ texts! {
         until { en: "Dropped until", es: "Descartados hasta" }
         dropped { en: "Dropped", es: "Descartados" }
         queued(queued: u64) {
-            en: format!("{} queued for redelivery.", En.events(queued)),
-            es: count(queued, "evento se volverá a enviar.", "eventos se volverán a enviar."),
+            en: format!("Resending {}.", En.events(queued)),
+            es: count(queued, "evento se reenviará.", "eventos se reenviarán."),
         }
         queued_while_disabled(queued: u64) {
             en: format!(
@@ -362,6 +364,10 @@ texts! {
             en: "The event is no longer in the list. It may have been resent already.",
             es: "El evento ya no está en la lista. Es posible que ya se haya reenviado.",
         }
+        show_discarded(events: u64) {
+            en: format!("Skipped or discarded by hand, and resent only if you select them: {}", En.events(events)),
+            es: format!("Omitidos o descartados a mano, que solo se reenvían si los eliges: {}", Es.events(events)),
+        }
         by_retries { en: "All attempts failed", es: "Intentos agotados" }
         by_backlog { en: "Queue limit reached", es: "Límite de la cola alcanzado" }
         by_age { en: "Age limit reached", es: "Límite de antigüedad alcanzado" }
@@ -371,8 +377,10 @@ texts! {
     /// Resending many events at once.
     Replay {
         title { en: "Resend events", es: "Reenviar eventos" }
-        send_again { en: "Send again", es: "Enviar de nuevo" }
-        /// What that button does with the filters of a list. The hint follows.
+        counted(events: u64) { en: format!("Resend {}", En.events(events)), es: format!("Reenviar {}", Es.events(events)) }
+        lost { en: "Resend lost events", es: "Reenviar los eventos perdidos" }
+        lost_and_dropped { en: "Resend lost and dropped events", es: "Reenviar los eventos perdidos y descartados" }
+        /// What the button does with the filters of a list. The hint follows.
         all {
             en: "Resend every event, or filter the list to choose some.",
             es: "Reenvía todos los eventos, o filtra la lista para elegir algunos.",
@@ -389,8 +397,8 @@ texts! {
             es: "Con estos filtros no se pueden reenviar varios eventos a la vez. Abre un evento para reenviarlo.",
         }
         dropped { en: "Dropped events", es: "Eventos descartados" }
-        delivered { en: "Delivered and skipped events", es: "Eventos entregados y omitidos" }
-        dropped_and_delivered { en: "Delivered, skipped and dropped events", es: "Eventos entregados, omitidos y descartados" }
+        delivered { en: "Delivered events", es: "Eventos entregados" }
+        dropped_and_delivered { en: "Delivered and dropped events", es: "Eventos entregados y descartados" }
         left_out {
             en: "Events that are still waiting, or whose body is not kept, are left out.",
             es: "No se incluyen los eventos que siguen en espera ni aquellos cuyo cuerpo no se conserva.",
@@ -402,22 +410,32 @@ texts! {
                  Para incluir los que ya estaban en espera, elige un inicio anterior.",
         }
         only_recent {
-            en: "Older events cannot be read at the moment, so these are only the most recent ones. To send all, try again \
+            en: "Older events cannot be read at the moment, so these are only the most recent ones. To resend all, try again \
                  in a few minutes.",
-            es: "Ahora no se pueden leer los eventos antiguos, así que estos son solo los más recientes. Para enviarlos \
+            es: "Ahora no se pueden leer los eventos antiguos, así que estos son solo los más recientes. Para reenviarlos \
                  todos, vuelve a intentarlo en unos minutos.",
         }
         older_left_out(events: u64, until: &str) {
-            en: format!("This leaves out {} from before {until}. Send the period until then separately.", En.events(events)),
-            es: format!("Esto deja fuera {} de antes del {until}. Envía por separado el periodo anterior.", Es.events(events)),
+            en: format!("This leaves out {} from before {until}. Resend the period until then separately.", En.events(events)),
+            es: format!("Esto deja fuera {} de antes del {until}. Reenvía por separado el periodo anterior.", Es.events(events)),
         }
-        delivered_left_out {
-            en: "An event that was delivered does not count as dropped, even if a later resend of it was dropped.",
-            es: "Un evento que ya se entregó no cuenta como descartado, aunque después se descartara un reenvío.",
+        include_discarded {
+            en: "Include events that were skipped or discarded by hand",
+            es: "Incluir los eventos omitidos o descartados a mano",
         }
+        with_discarded {
+            en: "This includes any events that were skipped or discarded by hand.",
+            es: "Se incluyen los eventos omitidos o descartados a mano.",
+        }
+        without_discarded {
+            en: "Events that were skipped or discarded by hand are left out.",
+            es: "No se incluyen los eventos omitidos o descartados a mano.",
+        }
+        /// Followed by a period.
+        received { en: "Received", es: "Recibidos" }
         older_uncounted {
-            en: "These are the recently dropped events. To look for older ones, press Send again when these have been sent.",
-            es: "Estos son los eventos descartados recientemente. Para buscar otros más antiguos, pulsa Enviar de nuevo \
+            en: "These are the recently dropped events. To look for older ones, press Resend events when these have been sent.",
+            es: "Estos son los eventos descartados recientemente. Para buscar otros más antiguos, pulsa Reenviar eventos \
                  cuando se hayan enviado.",
         }
         estimated {
@@ -436,7 +454,7 @@ texts! {
             }
         }
         started_uncounted { en: "Resending any events that match.", es: "Se reenviarán los eventos que coincidan." }
-        back { en: "Change the filters", es: "Cambiar los filtros" }
+        back { en: "Go back", es: "Volver" }
         since { en: "Received since", es: "Recibidos desde" }
         until { en: "Received until", es: "Recibidos hasta" }
         no_matches { en: "No stored events match.", es: "Ningún evento conservado coincide." }
@@ -455,7 +473,7 @@ texts! {
         }
         started(matched: u64) {
             en: format!("Resending {}.", En.events(matched)),
-            es: count(matched, "evento se volverá a enviar.", "eventos se volverán a enviar."),
+            es: count(matched, "evento se reenviará.", "eventos se reenviarán."),
         }
         /// How many events were resent, and how many there are in total.
         running(resent: u64, matched: u64) {

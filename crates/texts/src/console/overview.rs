@@ -16,6 +16,10 @@ texts! {
         }
         send_test { en: "Send a test", es: "Enviar una prueba" }
         healthy { en: "Events are being delivered", es: "Los eventos se entregan con normalidad" }
+        catching_up(waiting: u64) {
+            en: format!("Events are being delivered: {waiting} still waiting"),
+            es: format!("Los eventos se están entregando: {waiting} aún en espera"),
+        }
         behind { en: "Events are not delivered fast enough", es: "Los eventos no se entregan lo bastante rápido" }
         /// The webhook works, but has dropped events.
         missing(dropped: u64) {
@@ -23,16 +27,21 @@ texts! {
             es: format!("A tu servidor le {} {}", if dropped == 1 { "falta" } else { "faltan" }, Es.events(dropped)),
         }
         missing_next {
-            en: "New events are sent as usual. Dropped events are only sent if you recover them before they expire.",
-            es: "Los eventos nuevos se envían con normalidad. Los descartados solo se envían si los recuperas antes de \
-                 que caduquen.",
+            en: "New events are sent as usual. Resend the dropped ones before they expire.",
+            es: "Los eventos nuevos se envían con normalidad. Reenvía los descartados antes de que caduquen.",
         }
         /// Follows the number of lost events.
         lost_archived {
-            en: "They exceeded a limit before your server got them. If you have not done so yet, send them again from \
-                 the event history.",
-            es: "Superaron un límite antes de llegar a tu servidor. Si aún no lo has hecho, vuelve a enviarlos desde \
-                 el historial de eventos.",
+            en: "They exceeded a limit before your server got them. Resend them if you have not done so yet.",
+            es: "Superaron un límite antes de llegar a tu servidor. Reenvíalos si aún no lo has hecho.",
+        }
+        lost_until_repair {
+            en: "They are in the event history. This page offers them once the webhook works.",
+            es: "Están en el historial de eventos. Esta página te los ofrecerá cuando el webhook funcione.",
+        }
+        lost_resent {
+            en: "Those in the event history have been resent.",
+            es: "Los que estaban en el historial de eventos ya se han reenviado.",
         }
         lost_for_good {
             en: "They exceeded a limit before your server got them, and cannot be resent. Check whether your system \
@@ -41,11 +50,6 @@ texts! {
                  le faltan datos.",
         }
         last_loss { en: "Last loss", es: "Última pérdida" }
-        recover_lost { en: "Send again", es: "Enviar de nuevo" }
-        recover(dropped: u64) {
-            en: format!("Recover {}", En.events(dropped)),
-            es: format!("Recuperar {}", Es.events(dropped)),
-        }
         retrying { en: "An event failed and will be retried", es: "Un evento ha fallado y se reintentará" }
         /// Unfolds the lanes that wait for a retry.
         retries { en: "Events that will be retried", es: "Eventos que se reintentarán" }
@@ -122,6 +126,21 @@ texts! {
         show_attempt { en: "Show the last attempt", es: "Ver el último intento" }
     }
 
+    /// The steps from a failing webhook to a working one.
+    Repair {
+        what_went_wrong { en: "What went wrong", es: "Qué ha fallado" }
+        what_happened { en: "What happened", es: "Qué ha pasado" }
+        test_hint { en: "Sends your server a sample with invented data.", es: "Envía a tu servidor un ejemplo ficticio." }
+        test_first { en: "Not sure that your server works?", es: "¿No sabes si tu servidor ya funciona?" }
+        details { en: "Details", es: "Detalles" }
+        enable_hint { en: "Your server gets what it missed, in order.", es: "Tu servidor recibe lo pendiente, en orden." }
+        accept(status: u16) { en: format!("Count {status} as delivered"), es: format!("Contar {status} como entregado") }
+        accepted(status: u16) {
+            en: format!("From now on, {status} counts as delivered."),
+            es: format!("A partir de ahora, {status} cuenta como entregado."),
+        }
+    }
+
     /// The labels of the numbers about a webhook, and the lines below them.
     Figures {
         waiting { en: "Waiting", es: "En espera" }
@@ -130,7 +149,7 @@ texts! {
         dropped { en: "Dropped", es: "Descartados" }
         lost { en: "Lost", es: "Perdidos" }
         /// Followed by the time at which the first dropped event expires.
-        expires { en: "Recover by", es: "Recupéralos antes del" }
+        expires { en: "Kept until", es: "Se conservan hasta el" }
         /// The same in a narrow column.
         until { en: "until", es: "hasta el" }
         delivered { en: "Delivered", es: "Entregados" }

@@ -140,28 +140,28 @@ texts! {
         title { en: "Rejected events", es: "Eventos rechazados" }
         intro {
             en: "These events cannot be delivered as they are. They are kept unchanged in RabbitMQ, oldest first. Fix \
-                 the cause, then replay them. Events that are still invalid return to this list.",
+                 the cause, then resend them. Events that are still invalid return to this list.",
             es: "Estos eventos no se pueden entregar tal como están. Se conservan sin cambios en RabbitMQ, los más \
-                 antiguos primero. Corrige la causa y vuelve a publicarlos. Los que sigan sin ser válidos volverán a \
+                 antiguos primero. Corrige la causa y reenvíalos. Los que sigan sin ser válidos volverán a \
                  esta lista.",
         }
         empty { en: "No rejected events", es: "Sin eventos rechazados" }
         unknown_workspace { en: "Unknown", es: "Desconocido" }
         bytes(bytes: usize) { en: format!("{bytes} bytes"), es: format!("{bytes} bytes") }
-        replay { en: "Replay", es: "Volver a publicar" }
-        replay_all { en: "Replay all", es: "Volver a publicar todos" }
+        replay { en: "Resend", es: "Reenviar" }
+        replay_all { en: "Resend all", es: "Reenviar todos" }
         replayed(replayed: usize, remaining: usize) {
             match remaining {
                 0 => {
-                    en: format!("{} replayed.", En.events(replayed as u64)),
-                    es: format!("Eventos publicados de nuevo: {replayed}."),
+                    en: format!("{} resent.", En.events(replayed as u64)),
+                    es: format!("Eventos reenviados: {replayed}."),
                 }
                 _ => {
                     en: format!(
-                        "{} replayed, {remaining} remaining. Replay again to continue.",
+                        "{} resent, {remaining} remaining. Repeat to continue.",
                         En.events(replayed as u64),
                     ),
-                    es: format!("Eventos publicados de nuevo: {replayed}. Quedan {remaining}: repite la acción para \
+                    es: format!("Eventos reenviados: {replayed}. Quedan {remaining}: repite la acción para \
                                  continuar."),
                 }
             }

@@ -268,6 +268,10 @@ texts! {
                          se envían a la vez y los de cada contacto siguen en orden. Hasta {lanes_max}."),
         }
         timeout { en: "Timeout", es: "Tiempo de espera" }
+        success_hint(default: &str) {
+            en: format!("A list such as 200, 204, or 2xx for any from 200 to 299. Leave it empty for {default}."),
+            es: format!("Una lista como 200, 204, o 2xx para cualquiera entre 200 y 299. Si lo dejas vacío: {default}."),
+        }
         timeout_hint(default: &str, max: u64) {
             en: format!("Seconds that we wait for your response, up to {max}. Leave it empty for {default}."),
             es: format!("Segundos que esperamos tu respuesta, hasta {max}. Si lo dejas vacío, son {default}."),

@@ -45,6 +45,11 @@ texts! {
                 "Haz que responda {success}.",
             ],
         }
+        /// What to do about these three, if the owner may choose the statuses.
+        accept_status {
+            en: "Set this webhook to count {status} as delivered, or make your server answer {success}.",
+            es: "Configura este webhook para que {status} cuente como entregado, o haz que tu servidor responda {success}.",
+        }
         earlier_rule -> Sentences {
             en: [
                 "Your server answered {status}, which did not count as delivered at the time.",

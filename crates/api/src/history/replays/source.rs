@@ -21,6 +21,7 @@ use recadero_core::store::format::FORMAT_JOINED_REPLAYS;
 use recadero_core::store::journal::Gap;
 use recadero_core::store::replays::ReplayFilter;
 
+use super::stored::Selected;
 use crate::request::path::EndpointPath;
 use crate::{Problem, Service};
 
@@ -32,6 +33,8 @@ pub struct ReplayPlan {
     /// The filter to start it with.
     pub filter: ReplayFilter,
     pub events: u64,
+    /// None of the events was received earlier.
+    pub since_ms: Option<u64>,
     /// Whether the period is too long to count. `events` can then be 0 although some match.
     pub is_estimate: bool,
     /// The times within the period of which events may be missing.
@@ -87,7 +90,7 @@ impl Service {
             let events = if archived.is_estimate { archived.events.max(recent) } else { archived.events };
             if older > 0 && self.store.format() >= FORMAT_JOINED_REPLAYS {
                 let filter = ReplayFilter { archive_since_ms: Some(since_ms), ..stored.filter };
-                return Ok(ReplayPlan { filter, events: older + events, ..archived });
+                return Ok(ReplayPlan { filter, events: older + events, since_ms: stored.since_ms, ..archived });
             }
             let left_out = (older > 0).then_some(LeftOut::Older { events: older, until_ms: since_ms });
             return Ok(ReplayPlan { events, left_out, ..archived });
@@ -161,10 +164,22 @@ impl Service {
     }
 
     /// The plan for the source that a filter names.
-    async fn plan_from(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
+    pub async fn plan_from(&self, at: &EndpointPath, filter: ReplayFilter) -> Result<ReplayPlan, Problem> {
+        if !filter.archive {
+            let Selected { events, since_ms, .. } = self.select_stored(&at.workspace, &at.endpoint, &filter).await?;
+            return Ok(ReplayPlan { filter, events, since_ms, is_estimate: false, gaps: Vec::new(), left_out: None });
+        }
         let counted = self.count_replay(&at.workspace, &at.endpoint, &filter).await?;
         let gaps = self.gaps(&at.workspace, &filter).await?;
-        Ok(ReplayPlan { filter, events: counted.events, is_estimate: counted.is_partial, gaps, left_out: None })
+        let since_ms = filter.since_ms;
+        Ok(ReplayPlan {
+            filter,
+            events: counted.events,
+            since_ms,
+            is_estimate: counted.is_partial,
+            gaps,
+            left_out: None,
+        })
     }
 }
 

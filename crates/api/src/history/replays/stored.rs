@@ -15,6 +15,8 @@ pub(super) struct Selected {
     pub events: u64,
     /// The highest number of an event that the store can resend.
     pub until: u64,
+    /// When the oldest of the events was received.
+    pub since_ms: Option<u64>,
 }
 
 impl Service {
@@ -36,7 +38,9 @@ impl Service {
             log = self.stored_rows(workspace, endpoint, |attempt| ids.contains(&attempt.row.event_id)).await?.rows;
         }
         let (selection, events) = Selection::of(filter, &copies, &log);
-        Ok(Selected { selection, events, until: copies.last().map_or(0, |last| last.event.seq) })
+        let selected = copies.iter().filter(|copy| selection.source_of(filter, &copy.event).is_some());
+        let since_ms = selected.map(|copy| copy.event.received_ms).min();
+        Ok(Selected { selection, events, since_ms, until: copies.last().map_or(0, |last| last.event.seq) })
     }
 
     /// Returns the dropped events and the kept payloads of an endpoint, in the order of their numbers.

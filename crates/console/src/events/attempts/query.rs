@@ -30,9 +30,10 @@ pub struct LogQuery {
     pub batch: String,
     pub since_ms: Option<u64>,
     pub until_ms: Option<u64>,
-    /// A day as it was entered, the distance of its time zone from UTC, and its period.
+    /// A day as it was entered, the distances of its beginning and its end from UTC, and its period.
     pub day: String,
     pub day_offset: String,
+    pub day_end_offset: String,
     pub day_ms: Option<Range<u64>>,
     /// Only attempts with lower numbers.
     pub before: Option<u64>,
@@ -61,7 +62,8 @@ impl LogQuery {
             until_ms: time("until")?,
             day: text("day"),
             day_offset: params.get("day").and(params.get("offset")).unwrap_or_default().to_owned(),
-            day_ms: time_field::parse_day("day", &text("day"), &text("offset"))?,
+            day_end_offset: text("end_offset"),
+            day_ms: time_field::parse_day("day", &text("day"), &text("offset"), params.get("end_offset"))?,
             before: text("before").parse().ok(),
             sort: Sort::of(params),
             is_live: params.get("live").is_some(),
@@ -91,7 +93,7 @@ impl LogQuery {
         has_period || self.before.is_some() || !self.event_id.is_empty() || !self.contact_id.is_empty()
     }
 
-    /// What *Send again* takes. `None` if a replay cannot select the same events.
+    /// What *Resend* takes. `None` if a replay cannot select the same events.
     pub fn to_selection(&self, config: &Config) -> Option<Selection> {
         if [&self.status, &self.reason, &self.event_id, &self.batch].iter().any(|text| !text.is_empty()) {
             return None;
@@ -111,6 +113,8 @@ impl LogQuery {
             contact_id: self.contact_id.clone(),
             since_ms,
             until_ms,
+            excludes_discarded: true,
+            is_only_recent: false,
         })
     }
 
@@ -151,7 +155,12 @@ impl LogQuery {
     /// The filters and the order as the query of a URL, followed by another parameter.
     pub fn to_url_query(&self, name: &'static str, value: &str) -> String {
         let before = self.before.map(|before| before.to_string()).unwrap_or_default();
-        let others = [("offset", self.day_offset.clone()), ("before", before), ("sort", self.sort.to_param())];
+        let others = [
+            ("offset", self.day_offset.clone()),
+            ("end_offset", self.day_end_offset.clone()),
+            ("before", before),
+            ("sort", self.sort.to_param()),
+        ];
         url_query(self.filters().into_iter().chain(others).chain([(name, value.to_owned())]))
     }
 }

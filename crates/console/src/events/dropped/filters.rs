@@ -13,6 +13,7 @@ use crate::widgets::time_field;
 use crate::widgets::url_query::url_query;
 
 /// The values of the form. An empty one matches all events.
+#[derive(Clone)]
 pub struct Filters {
     pub reason: Option<DropReason>,
     pub event_type: String,
@@ -50,15 +51,16 @@ impl Filters {
         }
     }
 
-    /// What *Send again* takes. `None` for a single event, which has a button of its own.
+    /// What *Resend* takes. `None` for a single event, which has a button of its own.
     pub fn to_selection(&self) -> Option<Selection> {
         self.event_id.is_empty().then(|| Selection {
-            dropped: Some(true),
             reason: self.reason,
             event_type: self.event_type.clone(),
             contact_id: self.contact_id.clone(),
             since_ms: self.since_ms,
             until_ms: self.until_ms,
+            excludes_discarded: self.reason.is_none(),
+            ..Selection::of_dropped_list()
         })
     }
 

@@ -11,6 +11,7 @@ use recadero_texts::Explanation;
 use super::batch::BatchDetails;
 use crate::events::attempt_summary::AttemptSummary;
 use crate::frame::page::Page;
+use crate::setup::accept_status::AcceptStatus;
 use crate::texts::{Text, Texts};
 use crate::widgets::body;
 use crate::widgets::json_colours::Coloured;
@@ -38,6 +39,7 @@ pub struct AttemptDetails {
     pub url: String,
     /// Why it failed. The response then comes before the request.
     pub explanation: Option<Explanation>,
+    pub accept: Option<AcceptStatus>,
     /// What went wrong, in detail.
     pub error: String,
     /// The request's headers, one per line. Empty if the event was skipped.
@@ -106,6 +108,7 @@ impl AttemptDetails {
             summary,
             is_open,
             explanation: Explanation::of_row(page.context.locale, &row, &endpoint.config.policy_under(&service.policy)),
+            accept: AcceptStatus::offer(service, page, endpoint_path, &endpoint.config, &row),
             error: body::format_text(&(texts.remarks)(&row.remarks, &row.detail)).text,
             curl: sent_body.map(|body| curl(&url, &headers, &body)),
             batch,

@@ -1,4 +1,4 @@
-//! Which events of a webhook are sent again. It travels in hidden fields, from a list to the confirmation.
+//! Which events of a webhook are resent. It travels in hidden fields, from a list to the confirmation.
 
 use recadero_api::history::dropped::DroppedFilter;
 use recadero_api::request::fields;
@@ -13,12 +13,12 @@ use crate::access::form::FormData;
 use crate::events::dropped::reason_name;
 use crate::texts::Texts;
 use crate::widgets::time_field;
-use crate::widgets::timestamp::Timestamp;
 
 /// The field `until` names the last second of the period, which is included.
 const SECOND_MS: u64 = 1_000;
 
 /// An empty value matches all events.
+#[derive(Clone, Default)]
 pub struct Selection {
     /// Only dropped events, or only the others.
     pub dropped: Option<bool>,
@@ -28,9 +28,18 @@ pub struct Selection {
     /// When the events were received.
     pub since_ms: Option<u64>,
     pub until_ms: Option<u64>,
+    /// Whether the events that the owner has skipped or discarded are left out.
+    pub excludes_discarded: bool,
+    /// Whether the archive is left out, because the events were counted in the store.
+    pub is_only_recent: bool,
 }
 
 impl Selection {
+    /// The events of the dropped list that were dropped against the owner's will.
+    pub fn of_dropped_list() -> Self {
+        Self { dropped: Some(true), excludes_discarded: true, is_only_recent: true, ..Self::default() }
+    }
+
     pub fn of(form: &FormData) -> Result<Self, Problem> {
         let time = |name| time_field::parse(name, form.get(name), form.get("offset"));
         Ok(Self {
@@ -44,6 +53,8 @@ impl Selection {
             contact_id: form.get("contact_id").to_owned(),
             since_ms: time("since")?,
             until_ms: time("until")?.map(|last_ms| last_ms + SECOND_MS),
+            excludes_discarded: !form.get("exclude_discarded").is_empty() && form.get("include_discarded").is_empty(),
+            is_only_recent: !form.get("only_recent").is_empty(),
         })
     }
 
@@ -60,6 +71,12 @@ impl Selection {
             ("until", last_ms.map(rfc3339).unwrap_or_default()),
         ];
         fields.retain(|(_, value)| !value.is_empty());
+        if self.excludes_discarded {
+            fields.push(("exclude_discarded", "1".to_owned()));
+        }
+        if self.is_only_recent {
+            fields.push(("only_recent", "1".to_owned()));
+        }
         fields
     }
 
@@ -105,25 +122,23 @@ impl Selection {
             reason: self.reason,
             dropped: self.dropped,
             contact: self.contact(),
+            exclude_discarded: self.excludes_discarded && service.can_exclude_discarded(),
             ..ReplayFilter::default()
         })
     }
 
-    /// The selection in one line.
+    /// The selection in one line, without its period.
     pub fn describe(&self, texts: &Texts) -> String {
         let state = match self.dropped {
             Some(true) => texts.replay.dropped,
             Some(false) => texts.replay.delivered,
             None => texts.replay.dropped_and_delivered,
         };
-        let time = |at_ms: Option<u64>| at_ms.map(|at_ms| Timestamp(at_ms).text()).unwrap_or_default();
         let mut parts = vec![state.to_owned()];
         for (name, value) in [
             (texts.terms.reason, self.reason.map_or("", |reason| reason_name(texts, reason))),
             (texts.terms.event_type, &self.event_type),
             (texts.log.contact_id, &self.contact_id),
-            (texts.replay.since, &time(self.since_ms)),
-            (texts.replay.until, &time(self.until_ms)),
         ] {
             if !value.is_empty() {
                 parts.push(format!("{name}: {value}"));

@@ -49,11 +49,12 @@ impl FormErrors {
 impl FieldError {
     /// Returns `None` if the form has no such field. `field` is its name in the problem.
     fn new(texts: &Texts, types: &EventTypes, field: &str, text: &str) -> Option<Self> {
-        let fields: [(&str, Text); 20] = [
+        let fields: [(&str, Text); 21] = [
             ("url", texts.endpoint_form.url),
             ("events", texts.terms.events),
             ("conditions", texts.conditions.title),
             ("description", texts.endpoint_form.description),
+            ("success", texts.settings.success),
             ("timeout_seconds", texts.endpoint_form.timeout),
             ("lanes", texts.terms.lanes),
             ("batch.max_events", texts.batches.max_events),

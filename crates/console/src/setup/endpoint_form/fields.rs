@@ -15,6 +15,7 @@ use recadero_core::store::records::Config;
 use super::conditions::ConditionForm;
 use crate::access::form::FormData;
 use crate::frame::problem;
+use crate::setup::accept_status::invalid_statuses;
 use crate::setup::after_last_attempt::AfterLastAttempt;
 use crate::setup::batches::BatchValues;
 use crate::setup::client_certificate::CertificateValues;
@@ -47,8 +48,8 @@ pub struct Fields {
     pub recover: bool,
     /// The endpoint's own rule.
     pub on_exhausted: Option<OnExhausted>,
-    /// The endpoint's own success rule, which the form mentions but does not change.
-    pub success: Option<SuccessRule>,
+    /// The endpoint's own success rule, or empty for the operator's. `None` if the form has no such field.
+    pub success: Option<String>,
 }
 
 impl Fields {
@@ -78,7 +79,7 @@ impl Fields {
             batch: BatchValues::from_form(form),
             recover: !form.get("recover").is_empty(),
             on_exhausted: AfterLastAttempt::from_form(form),
-            success: form.get("success").parse().ok(),
+            success: form.get_all("success").next().map(|_| form.get("success").to_owned()),
         }
     }
 
@@ -96,7 +97,7 @@ impl Fields {
             batch: BatchValues::from_limits(config.batch),
             recover: config.recover,
             on_exhausted: config.on_exhausted,
-            success: config.success,
+            success: config.success.map(as_typed),
             ..Self::default()
         }
         .with_current_secrets(config)
@@ -131,7 +132,8 @@ impl Fields {
     pub fn has_advanced_settings(&self, recovers_by_default: bool) -> bool {
         let has_pace =
             self.lanes != "1" || !self.rate.is_empty() || self.batch.is_on || !self.timeout_seconds.is_empty();
-        has_pace || self.recover != recovers_by_default || self.on_exhausted.is_some() || self.has_credentials()
+        let has_rules = self.on_exhausted.is_some() || !self.success_text().is_empty();
+        has_pace || has_rules || self.recover != recovers_by_default || self.has_credentials()
     }
 
     /// Whether its part about credentials, headers and keys has to be open.
@@ -160,8 +162,8 @@ impl Fields {
             recover: has_recover.then_some(self.recover),
             on_exhausted: Some(self.on_exhausted),
             timeout_seconds: Some(self.parse_timeout().map(Integer)),
+            success: self.success.is_some().then(|| errors.check(self.parse_success())),
             // The form does not set these.
-            success: None,
             external_id: None,
             secret: None,
             previous_secret: None,
@@ -196,8 +198,26 @@ impl Fields {
         (!self.timeout_seconds.is_empty()).then(|| self.timeout_seconds.parse().unwrap_or(0))
     }
 
+    pub fn success_text(&self) -> &str {
+        self.success.as_deref().unwrap_or_default()
+    }
+
+    /// The endpoint's own success rule.
+    pub fn parse_success(&self) -> Result<Option<SuccessRule>, Problem> {
+        match self.success_text() {
+            "" => Ok(None),
+            text => text.parse().map(Some).map_err(|_| invalid_statuses()),
+        }
+    }
+
     fn parse_lanes(&self) -> u16 {
         // The API refuses 0, like everything that is not a number.
         if self.lanes.is_empty() { 1 } else { self.lanes.parse().unwrap_or(0) }
     }
+}
+
+/// A rule as a person would type it. Only a list of one status needs its brackets.
+fn as_typed(rule: SuccessRule) -> String {
+    let text = rule.to_string();
+    if text.contains(',') { text.trim_matches(['[', ']']).to_owned() } else { text }
 }

@@ -32,11 +32,9 @@ function localizeHour(label) {
   label.textContent = label.textContent.replace(/^\d\d:\d\d( UTC)?/, hour);
 }
 
-// A form with local times also sends their distance from UTC.
 function localizeField(field) {
   field.dataset.local = '';
-  // A refused form shows the times as they were entered.
-  if (!field.value || field.form.querySelector('[aria-invalid]')) return;
+  if (!field.value) return;
   const at = new Date(`${field.value}Z`);
   field.value = new Date(at - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 }
@@ -61,11 +59,17 @@ function localize() {
 new MutationObserver(localize).observe(root, { childList: true, subtree: true });
 document.addEventListener('DOMContentLoaded', localize);
 
+// A form sends its local times in UTC, and a day with the distances of its two midnights from UTC.
+document.addEventListener('formdata', ({ target, formData }) => {
+  for (const { name, value } of target.querySelectorAll('input[type=datetime-local]')) formData.set(name, new Date(value).toJSON() ?? value);
+  const day = formData.get('day');
+  if (!day) return;
+  const offsetAt = (time) => (new Date(`${day}T${time}`) - new Date(`${day}T${time}Z`)) / 60_000;
+  formData.set('offset', offsetAt('00:00'));
+  formData.set('end_offset', offsetAt('24:00'));
+}, true);
+
 document.addEventListener('submit', (event) => {
-  const { since, until, day, offset } = event.target.elements;
-  if (since?.dataset.local !== undefined && offset) {
-    offset.value = new Date(since.value || until.value || `${day?.value}T00:00`).getTimezoneOffset() || 0;
-  }
   // Some forms wait for a receiver. A second click would send them twice.
   if (event.submitter?.ariaBusy) event.preventDefault();
   else event.submitter?.setAttribute('aria-busy', 'true');

@@ -1,0 +1,115 @@
+//! The dropped and lost events on a webhook's first page, and the one button that resends them.
+
+use recadero_api::endpoints::lost::Lost;
+use recadero_api::request::path::EndpointPath;
+use recadero_api::{Problem, Service};
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::replays::ReplayState;
+
+use super::questions::endpoint_path;
+use super::state::State;
+use crate::events::send_again::{Selection, SendAgain, may_resend};
+use crate::frame::page::Page;
+use crate::texts::Text;
+use crate::widgets::timestamp::Timestamp;
+
+#[derive(Default)]
+pub struct Missing {
+    pub lost: Option<LostNote>,
+    pub button: Option<SendAgain>,
+    /// How far a running replay has got. An endpoint has one at a time, so there is no button meanwhile.
+    pub progress: Option<String>,
+}
+
+/// The events that were lost in an outage.
+pub struct LostNote {
+    pub count: String,
+    pub advice: Text,
+    pub events: u64,
+    pub copies: Option<String>,
+    pub is_archive_incomplete: bool,
+    pub last: Timestamp,
+}
+
+impl Missing {
+    pub async fn find(
+        service: &Service,
+        page: &Page,
+        at: &EndpointPath,
+        endpoint: &Endpoint,
+        state: State,
+    ) -> Result<Self, Problem> {
+        let lost = service.lost(&at.workspace, endpoint).await?;
+        let mut missing = Self::default();
+        if lost.is_none() && endpoint.dropped.missed() == 0 {
+            return Ok(missing);
+        }
+        let replay = service.find_replay(&at.workspace, &at.endpoint).await?;
+        // While other events fail, resent ones would only wait behind them.
+        let is_ready = matches!(state, State::New | State::Healthy | State::Dropped | State::Excluding)
+            || state == State::Failing && endpoint.backlog_events == 0;
+        let mut lost_since_ms = None;
+        if let Some(lost) = lost {
+            let texts = &page.texts.overview;
+            let advice = if !lost.is_archived {
+                texts.lost_for_good
+            } else if replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay)) {
+                texts.lost_resent
+            } else if is_ready {
+                lost_since_ms = Some(lost.since_ms);
+                texts.lost_archived
+            } else {
+                texts.lost_until_repair
+            };
+            missing.lost = Some(LostNote::new(page, &lost, advice));
+        }
+        if let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running) {
+            missing.progress = Some((page.texts.replay.running)(replay.resent, replay.matched));
+        } else if is_ready && may_resend(page, endpoint) {
+            let path = format!("{}{}", page.base(), endpoint_path(at));
+            let offer = offer(service, page, endpoint, lost_since_ms);
+            missing.button = offer.map(|(selection, label)| SendAgain::named(page, &path, &path, selection, label));
+        }
+        Ok(missing)
+    }
+}
+
+/// What the button selects, and its label. Lost and dropped events go together, which keeps their order. Only the archive can
+/// count the lost ones that are still missing, so that is left to the confirmation.
+fn offer(
+    service: &Service,
+    page: &Page,
+    endpoint: &Endpoint,
+    lost_since_ms: Option<u64>,
+) -> Option<(Selection, String)> {
+    let texts = &page.texts.replay;
+    let dropped = &endpoint.dropped;
+    let since =
+        |since_ms| Selection { since_ms: Some(since_ms), is_only_recent: false, ..Selection::of_dropped_list() };
+    match (lost_since_ms, dropped.missed()) {
+        (None, 0) => None,
+        (None, missed) => {
+            let events = if service.can_exclude_discarded() { missed } else { dropped.events };
+            Some((Selection::of_dropped_list(), (texts.counted)(events)))
+        }
+        (Some(since_ms), 0) => Some((since(since_ms), texts.lost.to_owned())),
+        (Some(since_ms), _) => {
+            Some((since(since_ms.min(dropped.oldest_ms.unwrap_or(since_ms))), texts.lost_and_dropped.to_owned()))
+        }
+    }
+}
+
+impl LostNote {
+    fn new(page: &Page, lost: &Lost, advice: Text) -> Self {
+        let texts = &page.texts.mail;
+        let label = if lost.is_archived { texts.lost } else { texts.gone };
+        Self {
+            count: format!("{label}: {}.", page.context.locale.events(lost.loss.events)),
+            advice,
+            events: lost.loss.events,
+            copies: lost.loss.includes_copies().then(|| (texts.lost_copies)(lost.loss.copies)),
+            is_archive_incomplete: lost.is_archive_incomplete,
+            last: Timestamp(lost.loss.last_ms),
+        }
+    }
+}
