@@ -66,6 +66,7 @@ THIRD_ENCRYPTED = Dump("d4e8a08/dump-encrypted")
 FOURTH = Dump("4219ae2/dump")
 FOURTH_WITH_ARCHIVE = Dump("4219ae2/archive")
 FIFTH_WITH_ARCHIVE = Dump("f388de5/archive")
+SIXTH_WITH_ARCHIVE = Dump("564004c/archive")
 
 
 def migrate(store, settings, *options):
@@ -329,6 +330,11 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
         # A resent copy of this event waits. The release listed the event as dropped until the copy's first attempt.
         r"outages-example-80/events\S* (body )?data 16 deliveries 0\b",
     ]
+
+
+class SixthReleaseWithItsArchive(FourthReleaseWithItsArchive):
+    dump, migrations, final_format = SIXTH_WITH_ARCHIVE, [], 7
+    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
 
 
 class OnADump(unittest.TestCase):

@@ -97,3 +97,8 @@ mod release_4219ae2;
 #[allow(warnings, clippy::all, reason = "generated, and never called")]
 #[path = "f388de5/library.rs"]
 mod f388de5;
+
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, reason = "generated, and never called")]
+#[path = "564004c/library.rs"]
+mod release_564004c;
