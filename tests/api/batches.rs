@@ -277,7 +277,7 @@ async fn the_overview_suggests_batches_only_if_distance_explains_the_backlog(kin
         service.pass(Duration::from_secs(idle));
         assert_eq!(service.patch(&endpoint, change).await.body["backlog"]["events"], 15);
         let page = browser.get(&endpoint.replace("/v1", "/console")).await.text;
-        assert_eq!(page.contains("Batches would get them there sooner"), case == "far", "{case}: {page}");
+        assert_eq!(page.contains("Batches would get the waiting events there"), case == "far", "{case}: {page}");
     }
 }
 

@@ -145,6 +145,7 @@ async fn an_endpoint_says_from_its_measured_speeds_whether_it_catches_up(kind: S
 /// An endpoint that was just enabled with 60 events, which have waited for a minute.
 async fn just_enabled(kind: StoreKind, gentle_enable: bool, fields: Value) -> (Service, String) {
     let service = Service::with_policy(kind, Policy { gentle_enable, ..Policy::default() }).await;
+    service.put("/v1/workspaces/acme", r#"{"plan":"advanced"}"#).await;
     let path = create(&service, fields).await;
     service.post(&format!("{path}/disable"), "").await;
     for number in 0..60 {

@@ -63,7 +63,7 @@ async fn a_patch_changes_only_the_fields_that_are_sent_and_null_resets_one(kind:
     expected["plan"] = json!("advanced");
     expected["rate"]["events"] = json!(9);
     assert_eq!(service.patch(path, r#"{"plan":"advanced","rate":{"events":9}}"#).await.body, expected);
-    let entry = service.get(&format!("{path}/audit")).await.body["data"][0].take();
+    let entry = service.get("/v1/audit?workspace=w").await.body["data"][0].take();
     assert_eq!(entry["fields"], json!(["plan", "rate"]), "{entry}");
 
     for invalid in [r#"{"plan":null}"#, r#"{"name":"New","log_days":0}"#, r#"{"locale":"fr"}"#, r#"{"nmae":""}"#] {

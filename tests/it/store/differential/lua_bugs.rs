@@ -75,7 +75,7 @@ const BUGS: &[Bug] = &[
     // lost events
     (61, "if is_filling and list.is_filling == 0 and", "if is_filling and"),
     (61, "if list.full_warned_ms > 0 and list.full_epoch", "if false and list.full_epoch"),
-    (61, "oldest_ms + PROGRESS_AFTER_MS > now or not may_send(endpoint)", "false"),
+    (61, "not is_late or not may_send(endpoint)", "waiting == 0"),
     (61, "if loss.is_told == 1 or endpoint.is_evicted", "if endpoint.is_evicted"),
     (61, "event.seq <= loss.last_seq or loss.epoch == epoch and", "false and"),
     // endpoints that are behind
