@@ -100,11 +100,11 @@ class Metrics(unittest.TestCase):
         self.assertEqual(self.metrics_in_use(), {name for name in contract_metrics() if name.startswith("recadero_")})
 
     def test_documents_name_only_existing_metrics(self):
-        # Names that end like a metric. Other names with the prefix are files or keys.
+        # Names that end like a metric. Other names with the prefix are files, keys, or the anchors of options.
         for path, text in texts().items():
             named = {
                 HISTOGRAM.sub("", name)
-                for name in re.findall(r"\brecadero_\w+(?:_total|_seconds|_bytes|_connected|_info|_inflight|_events|_count|_bucket)\b", text)
+                for name in re.findall(r"(?<!#)\brecadero_\w+(?:_total|_seconds|_bytes|_connected|_info|_inflight|_events|_count|_bucket)\b", text)
             }
             self.assertEqual(named - contract_metrics(), set(), path)
 
@@ -137,7 +137,7 @@ def units(query):
 
 class Commands(unittest.TestCase):
     def test_every_command_in_the_documents_is_in_the_contract(self):
-        named = set(re.findall(r"`recadero (\w+)", contract("commands")))
+        named = set(re.findall(r"^## (\w+)", contract("commands"), re.M))
         for path, text in texts().items():
             used = set(re.findall(r"(?:`|^|\$ )recadero ([a-z]+)\b", text, re.M))
             used |= set(re.findall(r'\[(?:CMD, |")recadero(?:"|), "?([a-z]+)', text))
