@@ -556,7 +556,8 @@ pub struct Limits {
     #[arg(long, env = "RECADERO_REDIS_MAX_MEMORY", value_name = "SIZE", value_parser = size(1 << 20..=1 << 50))]
     pub redis_max_memory: Option<u64>,
     /// Evict the oldest events of endpoints whose own rate or receiver is too slow, if Redis would otherwise fill up and stop
-    /// the intake for other workspaces. If false, only disabled and failing endpoints lose events to memory pressure
+    /// the intake for other workspaces. If false, only disabled and failing endpoints lose events within their
+    /// backlog limits. Borrowed events are evicted either way
     #[arg(long, env = "RECADERO_EVICT_BEHIND", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub evict_behind: bool,

@@ -94,9 +94,10 @@ pub struct AuditMessage<'a> {
 /// Who or what did something.
 #[derive(Serialize, ToSchema)]
 struct AuditActor<'a> {
-    /// `admin` or `workspace` for the holder of such a token, `quota`, `gone` or `recovery` for an automatic change.
+    /// `admin`, `staff` or `workspace` for the holder of such a token. `quota`, `gone`, `exhausted` or `recovery` for an
+    /// automatic change.
     kind: &'a str,
-    /// The name of the workspace token.
+    /// The name of the workspace token or staff token.
     #[schema(nullable = false)]
     #[serde(skip_serializing_if = "Option::is_none")]
     token: Option<&'a str>,

@@ -32,13 +32,7 @@
 //!
 //! # Change the store
 //!
-//! 1. Change the operation's documentation in its trait, and the memory store. Add a test to `tests/it/store/contract`,
-//!    which runs on both stores.
-//! 2. Change the script in the folder of its subject. The `scripts.rs` beside it declares its arguments and its reply
-//!    for Rust and Lua.
-//! 3. Change keys, records and constants in `schema`, from which Rust and Lua get their code. A new binary record needs
-//!    a line in `RECORDS`, and a text record one in `FORMATS`.
-//! 4. Add a bug to `tests/it/store/differential/lua_bugs.rs`, and run `tests/run store`.
+//! `CONTRIBUTING.md` has the steps.
 //!
 //! Two releases share the data during an upgrade. What the previous one does with an addition decides whether the
 //! addition needs a new format:
