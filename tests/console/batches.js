@@ -41,7 +41,7 @@ module.exports = (shared) => describe("batches", { concurrency: false }, () => {
     it("the overview suggests batches, and the form turns them on", async () => {
         for (let n = 0; n < EVENTS; n++) await service.publish("acme", { event_type: "message.sent", event_id: `evt-${n}` });
         await user.open(consolePath);
-        await page.getByText("Events are piling up").waitFor();
+        await page.getByText("Each request to your server").waitFor();
         await user.checkPage("batches-suggestion");
         await page.getByRole("link", { name: "Speed up deliveries" }).click();
         await page.getByLabel("Send several events in one request").check();

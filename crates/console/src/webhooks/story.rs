@@ -63,7 +63,6 @@ struct Failure {
     accept: Option<AcceptStatus>,
     /// The result in a few words.
     label: String,
-    has_response: bool,
     /// What the receiver wrote, or what the log says about an attempt without a response.
     text: String,
     /// The page of the attempt.
@@ -115,6 +114,10 @@ impl Story {
             let (texts, counts) = (&page.texts.exclusions, service.condition_counts(workspace, &endpoint.id).await?);
             story.facts.push((texts.all)(counts.excluded));
             story.actions.push(Action { label: texts.review, path: format!("{path}/settings") });
+        }
+        // Resent events would fail as well until the status is accepted.
+        if story.failure.as_ref().is_some_and(|failure| failure.accept.is_some()) {
+            story.missing.button = None;
         }
         if !page.may_write() {
             story.actions.clear();
@@ -234,7 +237,6 @@ impl Failure {
             explanation: Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&service.policy))?,
             accept: AcceptStatus::offer(service, page, endpoint_path, &endpoint.config, row),
             label: result::label(page.texts, row, endpoint.config.timeout_under(&service.policy)),
-            has_response,
             text: body::format_text(text.trim()).text,
             path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), last.number),
         })

@@ -121,9 +121,8 @@ texts! {
             en: "Waiting events are delivered in order once your plan includes webhooks again.",
             es: "Los eventos en espera se entregarán en orden cuando tu plan vuelva a incluir webhooks.",
         }
-        response { en: "Your server's last answer", es: "Última respuesta de tu servidor" }
         last_error { en: "Last error", es: "Último error" }
-        show_attempt { en: "Show the last attempt", es: "Ver el último intento" }
+        show_attempt { en: "Show this attempt", es: "Ver este intento" }
     }
 
     /// The steps from a failing webhook to a working one.

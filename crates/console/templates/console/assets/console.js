@@ -274,10 +274,13 @@ document.addEventListener('DOMContentLoaded', followUrl);
 // Parts with data-live refresh automatically, but not while someone uses them: nothing moves under the pointer, and the
 // focus, a selection and an open section stay. The attribute can name what else must not move under the pointer.
 // Figures and the headings of slim boxes cover so much of a page that a resting pointer would stop it.
+// A pointer that has not moved since the page was opened is only where the previous page's button was.
+let hasPointerMoved = false;
+document.addEventListener('pointermove', () => { hasPointerMoved = true; }, { once: true });
 function isInUse(part) {
   const selection = getSelection();
   const hovered = ['a:not(.figures a)', 'button', 'summary:not(.slim > *)', 'select', part.dataset.live].filter(Boolean).map((it) => `${it}:hover`);
-  return part.querySelector([...hovered, ':focus', 'details[open]:not([hx-preserve])'].join())
+  return part.querySelector([...(hasPointerMoved ? hovered : []), ':focus', 'details[open]:not([hx-preserve])'].join())
     || (!selection.isCollapsed && part.contains(selection.anchorNode));
 }
 document.addEventListener('htmx:beforeRequest', (event) => {
