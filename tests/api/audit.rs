@@ -122,6 +122,7 @@ async fn prepare(service: &Service, operation: &Operation) -> Prepared {
             "enable" => vec![("anyway", text("1"))],
             "erase" => vec![("contact_id", text("42")), ("confirmed", text("1"))],
             "test" => vec![("event_type", text("message.sent"))],
+            "accept" => vec![("status", text("204"))],
             "replay" => vec![("confirmed", text("1")), ("state", text("dropped"))],
             _ => vec![("version", version)],
         },

@@ -65,14 +65,15 @@ async fn every_list_has_the_filters_with_their_counts(kind: StoreKind) {
     let service = Service::start(kind).await;
     let (_, path) = endpoint_with_events(&service).await;
     let mut browser = Browser::of(&service, "acme", true).await;
-    let counts = ["Sent <b>3</b>", "Delivered <b>1</b>", "Waiting <b>2</b>", "Failed <b>2</b>", "Dropped <b>1</b>"];
+    let counts =
+        ["Sent <b>3</b>", "Delivered <b>1</b>", "Waiting <b>2</b>", "Failed attempts <b>2</b>", "Dropped <b>1</b>"];
     let first = browser.get(&format!("{path}/attempts")).await.text;
     let links = all_between(all_between(&first, "class=\"pills\"", "</ul>")[0], "href=\"", "\"");
     let expected: [(_, &[_]); 5] = [
         ("Sent", &["retried", "dropped", "delivered"]),
         ("Delivered", &["delivered"]),
         ("Waiting", &["retried", "waiting"]),
-        ("Failed", &["retried", "dropped"]),
+        ("Failed attempts", &["retried", "dropped"]),
         ("Dropped", &["dropped"]),
     ];
     assert_eq!(links.len(), expected.len());
@@ -144,7 +145,10 @@ async fn a_test_event_is_marked_and_is_no_failure_of_the_webhook(kind: StoreKind
     assert!(result.contains("there is nothing at this URL") && result.contains("x-webhook-test: true"), "{result}");
     let list = browser.get(&format!("{path}/attempts")).await.text;
     assert_eq!(in_rows(&list, "class=\"tag\">", "<"), ["Test"]);
-    assert!(filters(&list).0.contains(&"Failed <b>0</b>") && filters(&list).0.contains(&"Sent <b>1</b>"), "{list}");
+    assert!(
+        filters(&list).0.contains(&"Failed attempts <b>0</b>") && filters(&list).0.contains(&"Sent <b>1</b>"),
+        "{list}"
+    );
     assert!(!browser.get(&format!("{path}/attempts?outcome=failed")).await.text.contains("<table"));
     let event = browser.get(in_rows(&list, "<a id=\"row-1\" href=\"", "\"")[0]).await.text;
     assert!(event.contains("A test event with invented data.") && event.contains(">no\nhook</pre>"), "{event}");
@@ -178,7 +182,7 @@ async fn an_event_that_is_held_after_its_last_attempt_is_not_called_dropped_and_
     service.attempt(&endpoint, FAILED, AfterFailure::Hold).await;
     assert_eq!(service.get(&endpoint).await.body["disabled"]["reason"], "exhausted");
     let (path, mut browser) = (endpoint.replace("/v1", "/console"), Browser::of(&service, "acme", false).await);
-    assert_eq!(in_rows(&browser.get(&format!("{path}/attempts")).await.text, "class=\"cause\">", "<"), ["Waiting"]);
+    assert_eq!(in_rows(&browser.get(&format!("{path}/attempts")).await.text, "class=\"state warn\">", "<"), ["Held"]);
     let (event, skip) = (format!("{path}/events/held"), format!("{path}/events/held/skip"));
     let page = browser.get(&event).await;
     assert!(

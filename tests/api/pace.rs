@@ -18,7 +18,7 @@ promises!(
     an_endpoint_says_from_its_measured_speeds_whether_it_catches_up,
     no_forecast_covers_a_time_in_which_a_gentle_start_held_events_back,
     a_slow_receiver_gets_its_forecast_during_a_gentle_start,
-    no_forecast_covers_a_time_in_which_the_receiver_was_failing,
+    the_waits_for_retries_are_part_of_a_forecast,
     a_failing_endpoint_shows_its_next_attempt,
     a_recovering_endpoint_shows_its_next_attempt,
     the_webhook_form_sets_and_removes_the_rate,
@@ -190,13 +190,14 @@ async fn a_slow_receiver_gets_its_forecast_during_a_gentle_start(kind: StoreKind
     assert_eq!((&health["state"], &health["forecast"]["catch_up_seconds"]), (&json!("starting"), &json!(48)));
 }
 
-async fn no_forecast_covers_a_time_in_which_the_receiver_was_failing(kind: StoreKind) {
+async fn the_waits_for_retries_are_part_of_a_forecast(kind: StoreKind) {
     let (service, path) = just_enabled(kind, false, json!({})).await;
     deliver(&service, &path, 1, 10).await;
     service.attempt(&path, TIMED_OUT, RETRY).await;
     paced_endpoints(&service).await;
     service.pass(Duration::from_secs(30));
-    assert_eq!(deliver(&service, &path, 9, 10).await["forecast"]["catch_up_seconds"], 50);
+    // Nine events in 39 seconds, and 50 are left.
+    assert_eq!(deliver(&service, &path, 9, 10).await["forecast"]["catch_up_seconds"], 4 * 60);
 }
 
 async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {

@@ -528,7 +528,7 @@ async fn pages_are_available_in_spanish(kind: StoreKind) {
         ),
         (console_path.clone(), vec!["Cuota de errores", "HTTP 500", "Rotar secreto"]),
         (format!("{console_path}/events/1"), vec!["Nuevo mensaje saliente", "Reenviar", "Solicitud"]),
-        (format!("{console_path}/dropped"), vec!["Reenviar eventos", "Intentos agotados"]),
+        (format!("{console_path}/dropped"), vec!["Reenviar 1 evento", "Intentos agotados"]),
         (format!("{console_path}/test"), vec!["Enviar evento de prueba", "Nuevo contacto"]),
         (format!("{console_path}/signatures"), vec!["Secreto de firma", "Comprobar una firma"]),
         (format!("{console_path}/activity"), vec!["Actividad · r.example", "Webhook creado"]),

@@ -166,8 +166,8 @@ async fn results_of_forms_are_translated_into_spanish(kind: StoreKind) {
     for (path, fields, words) in [
         ("disable", vec![], "Webhook deshabilitado."),
         ("enable", vec![("backlog", "discard")], "Webhook habilitado. 1 evento descartado."),
-        ("events/1/resend", vec![], "El evento se volverá a enviar."),
-        ("replay", vec![("state", "dropped"), ("confirmed", "1")], "1 evento se volverá a enviar."),
+        ("events/1/resend", vec![], "El evento se reenviará."),
+        ("replay", vec![("state", "dropped"), ("confirmed", "1")], "1 evento se reenviará."),
         ("delete", vec![], "Webhook eliminado. 1 evento descartado."),
     ] {
         let done = browser.send(&page, &format!("{console_path}/{path}"), &fields).await;

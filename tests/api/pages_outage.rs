@@ -194,7 +194,7 @@ async fn enabling_can_discard_the_waiting_events(kind: StoreKind) {
     let mut browser = Browser::of(&service, "acme", false).await;
     assert_shows(&browser.get(&path).await.text, &["Disabled manually", "<p>Done by: Administrator</p>"]);
     let question = browser.get(&format!("{path}/enable")).await;
-    assert_shows(&question.text, &["value=\"deliver\" checked>", "Discards 1 waiting event.", "within 72 h"]);
+    assert_shows(&question.text, &["value=\"deliver\" checked>", "Discards 1 waiting event.", "for 72 h"]);
     assert!(!question.text.contains("value=\"all\""), "{question:?}");
     assert_eq!(location(&browser.send(&question, &format!("{path}/enable"), &[("backlog", "discard")]).await), path);
     assert_shows(&browser.get(&path).await.text, &["Webhook enabled. 1 event discarded.</p>"]);
@@ -256,9 +256,9 @@ async fn a_disabled_webhook_leads_from_its_drops_to_enabling_which_tells_what_is
     let mut browser = Browser::of(&service, "acme", false).await;
     let dropped = browser.get(&format!("{path}/dropped")).await.text;
     assert!(!dropped.contains("Resend") && dropped.contains(&format!("main\" href=\"{path}/enable")), "{dropped}");
-    assert_shows(&browser.get(&format!("{path}/enable")).await.text, &["2 events are no longer stored."]);
+    assert_shows(&browser.get(&format!("{path}/enable")).await.text, &["Lost from the queue: 2 events."]);
     let page = enable(&service, &mut browser, &endpoint, &[("backlog", "all")], Outcome::Delivered).await;
-    assert_shows(&page, &["1 dropped event included.", "2 events are no longer stored."]);
+    assert_shows(&page, &["1 dropped event included.", "Lost from the queue: 2 events."]);
 }
 
 async fn events_that_were_discarded_are_not_called_missing(kind: StoreKind) {

@@ -66,6 +66,7 @@ async fn an_accepted_status_is_added_to_those_that_count(kind: StoreKind) {
 
 async fn no_status_is_offered_if_the_operator_forbids_it(kind: StoreKind) {
     let service = Service::with_policy(kind, Policy { endpoint_success: false, ..Policy::default() }).await;
+    service.put("/v1/workspaces/acme", r#"{"plan": "advanced"}"#).await;
     let endpoint = service.endpoint().await;
     let path = endpoint.replace("/v1", "/console");
     let mut browser = Browser::of(&service, "acme", false).await;
@@ -99,10 +100,10 @@ async fn the_form_keeps_any_statuses_and_leaves_the_default_unset(kind: StoreKin
 async fn cookies_of_other_sites_do_not_matter(kind: StoreKind) {
     let service = Service::start(kind).await;
     service.endpoint().await;
-    let session = Browser::of(&service, "acme", false).await.cookie("recadero_session").to_owned();
+    let session = Browser::of(&service, "acme", false).await.cookie("__Host-recadero_session").to_owned();
     for other in ["city=Bogotá", "flag", "share=100%; bytes=%FF", "json={\"a\": \"b;c\"}"] {
         let mut browser = Browser::new(&service);
-        browser.headers = format!("cookie: {other}; recadero_session={session}\r\n");
+        browser.headers = format!("cookie: {other}; __Host-recadero_session={session}\r\n");
         assert_eq!(browser.get("/console/workspaces/acme").await.status, 200, "{other}");
     }
 }

@@ -86,11 +86,11 @@ module.exports = (shared) => describe("platform", { concurrency: false }, () => 
         await page.getByText("unknown_event_type").waitFor();
         await page.getByText("bytes").first().click();
         await user.checkPage("platform-rejected");
-        await page.getByRole("row", { name: "not_json" }).getByRole("button", { name: "Replay" }).click();
+        await page.getByRole("row", { name: "not_json" }).getByRole("button", { name: "Resend" }).click();
         // The event is still invalid, so it is rejected again.
-        await page.getByText("1 event replayed.").waitFor();
-        await page.getByRole("button", { name: "Replay all" }).click();
-        await page.getByText(" replayed.").waitFor();
+        await page.getByText("1 event resent.").waitFor();
+        await page.getByRole("button", { name: "Resend all" }).click();
+        await page.getByText(" resent.").waitFor();
     });
 
     it("administrators see when no webhook needs attention", async () => {

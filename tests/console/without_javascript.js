@@ -101,7 +101,7 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
 
     it("users can filter attempts and change the language", async () => {
         await user.open(`${endpointPath}/attempts`);
-        await page.getByRole("link", { name: /^Failed \d+$/ }).click();
+        await page.getByRole("link", { name: /^Failed attempts \d+$/ }).click();
         await page.waitForURL(/outcome=failed/);
         await page.locator("#rows").getByText("HTTP 500").first().waitFor();
         await user.open(`${endpointPath}/attempts`);

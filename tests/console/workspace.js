@@ -237,12 +237,12 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
 
     it("users can filter attempts", async () => {
         await user.open(`${endpointPath}/attempts`);
-        await page.getByRole("link", { name: /^Failed \d+$/ }).click();
+        await page.getByRole("link", { name: /^Failed attempts \d+$/ }).click();
         await page.waitForURL(/outcome=failed/);
         await page.locator("#rows").getByText("HTTP 503").first().waitFor();
         // For an event that was delivered later, the failed attempts are shown.
         for (const event of await page.locator("#rows tbody").all()) {
-            assert.ok(await event.locator(".state.failed:visible").count(), await event.textContent());
+            assert.ok(await event.getByText(/^HTTP [45]/).locator("visible=true").count(), await event.textContent());
         }
         await page.locator("details.earlier").first().locator("summary").click();
         assert.equal(await page.locator("#rows tbody:has(details.earlier)").first().locator("tr.earlier:visible").count(), 0);

@@ -153,7 +153,9 @@ async fn the_button_for_lost_events_leaves_out_an_event_that_was_skipped() {
         shop.come_back_after(TWO_WEEKS).await;
         assert_eq!(shop.collect(1..61, "deliver").await, ids(51..61));
 
-        assert_eq!(lost_in(&words(&shop.site.found(&shop.page("")).await.unwrap())), Some(lost));
+        for page in ["", "/dropped"] {
+            assert_eq!(lost_in(&words(&shop.site.found(&shop.page(page)).await.unwrap())), Some(lost));
+        }
         assert_eq!(shop.press("", "/replay", "").await, ids(1..51));
         assert!(shop.forms("", "/replay").await.is_empty(), "nothing is left to offer");
     }

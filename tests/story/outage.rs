@@ -72,7 +72,7 @@ impl Owner {
                 endpoint["dropped"]["events"] == dropped,
                 evidence,
             );
-            let is_right = mail.contains("Resend lost events") == has_archive
+            let is_right = mail.contains("resend the lost ones") == has_archive
                 && mail.contains("cannot be resent") != has_archive
                 && !mail.contains("need to do anything");
             self.findings.expect("an e-mail says how to get lost events back", is_right, evidence);

@@ -11,7 +11,7 @@ pub(crate) mod endpoints;
 pub(crate) mod failures_by_webhook;
 pub(crate) mod figures;
 pub(crate) mod live;
-mod missing;
+pub(crate) mod missing;
 pub(crate) mod questions;
 pub(crate) mod quick_test;
 pub(crate) mod quota;

@@ -174,8 +174,8 @@ texts! {
                  faltan datos.",
         }
         resend_lost {
-            en: "Once the webhook is delivering events, open it and select Resend lost events.",
-            es: "Cuando el webhook esté entregando eventos, ábrelo y selecciona Reenviar los eventos perdidos.",
+            en: "Once the webhook is delivering events, open it to resend the lost ones.",
+            es: "Cuando el webhook esté entregando eventos, ábrelo para reenviar los perdidos.",
         }
         /// Follows a warning that events will be deleted, with or without an archive that has them.
         after_deletion(is_archived: bool) -> Text {
@@ -237,8 +237,8 @@ texts! {
             es: "Si fue intencional, nada. Si no, habilita el webhook y llegarán en orden los eventos en espera.",
         }
         with_dropped {
-            en: "You can include the dropped events.",
-            es: "Puedes incluir los eventos descartados.",
+            en: "You can include dropped events that fit into the queue.",
+            es: "Puedes incluir los eventos descartados que quepan en la cola.",
         }
         or_skip {
             en: "If your server can never accept the first event, skip that event before you enable the webhook.",

@@ -88,7 +88,8 @@ async fn send_again_says_if_it_has_only_the_recent_events(kind: StoreKind) {
     it.restart().await;
     browser.address = it.address;
     assert_eq!(submit(&mut browser, &all, "question").await.status, 503, "it sends no fewer than it has promised");
-    assert_eq!(ask(&mut browser, &endpoint, "attempts?outcome=failed&until=2026-01-05").await.status, 503);
+    let replay = format!("{}/replay", endpoint.replace("/v1", "/console"));
+    assert_eq!(browser.send(&all, &replay, &[("state", "dropped"), ("until", "2026-01-05")]).await.status, 503);
     let recent = ask(&mut browser, &endpoint, "attempts?outcome=failed").await;
     assert!(recent.text.contains("Resend 1 event?") && recent.text.contains("only the most recent"), "{recent:?}");
     it.set_away(false);

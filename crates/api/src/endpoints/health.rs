@@ -70,7 +70,9 @@ impl Health {
         // All events that have arrived since the oldest one are still waiting. Their number shows how fast they arrive.
         let age_ms = endpoint.oldest_ms.map_or(0, |oldest_ms| now_ms.saturating_sub(oldest_ms));
         let is_sending = matches!(state, HealthState::Ok | HealthState::Paced);
-        let steady_ms = health.pace.start.map_or(0, |start| start.steady_until_ms.saturating_sub(now_ms));
+        let request_ms = endpoint.last_attempt.as_ref().map_or(0, |last| last.row.duration_ms);
+        let limiting_start = health.pace.start.filter(|start| start.holds_back(endpoint.config.lanes, request_ms));
+        let steady_ms = limiting_start.map_or(0, |start| start.steady_until_ms.saturating_sub(now_ms));
         Self {
             state,
             next_attempt_ms: endpoint.next_probe_ms.filter(|at_ms| *at_ms > now_ms && state != HealthState::Stopped),

@@ -29,6 +29,8 @@ use crate::texts::{Text, Texts};
 use crate::webhooks::enable::may_enable;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
+use crate::webhooks::missing::Missing;
+use crate::webhooks::state::State as WebhookState;
 use crate::widgets::list_page::{ListPage, PageLinks};
 use crate::widgets::panel::Panel;
 use crate::widgets::periods::Periods;
@@ -52,6 +54,8 @@ struct DroppedEvents {
     views: Views,
     /// When the oldest event is deleted.
     expires: Option<Timestamp>,
+    /// The note about lost events, which this list lacks.
+    lost: Option<String>,
     empty_hint: String,
     filters: Filters,
     /// Reasons to filter by, with their names.
@@ -117,6 +121,8 @@ async fn list(
         let query = Filters { reason: Some(DropReason::Discarded), ..filters.clone() }.to_url_query("");
         discarded = (events > 0).then(|| ((texts.dropped.show_discarded)(events as u64), query));
     }
+    let state = WebhookState::find(&service, &at.workspace, &endpoint).await?;
+    let lost = Missing::find(&service, &page, &at, &endpoint, state).await?.lost.filter(|lost| lost.events > 0);
     let count = (texts.log.events)(dropped.len());
     let dropped = seek.select(dropped.into_iter(), PAGE_ROWS + 1, |event, seq| event.seq.cmp(seq));
     let Some(list) = ListPage::new(&seek, dropped, PAGE_ROWS, |row| row.seq.to_string()) else {
@@ -137,6 +143,7 @@ async fn list(
         has_contacts: !names.is_empty(),
         tab,
         expires: endpoint.dropped.expires_ms.map(Timestamp),
+        lost: lost.map(|lost| lost.count),
         empty_hint: (texts.dropped.empty_hint)(&retention),
         reasons: reasons(texts),
         count,

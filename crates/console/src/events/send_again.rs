@@ -173,6 +173,9 @@ fn ask(
     }
     let warning = warning(texts, plan);
     if plan.events == 0 && !plan.is_estimate {
+        if selection.dropped == Some(true) {
+            sentences.push(texts.replay.resent_left_out.to_owned());
+        }
         sentences.extend(warning);
         breadcrumbs.push(Breadcrumb::current(texts.replay.title));
         return show_as(StatusCode::UNPROCESSABLE_ENTITY, &NothingToSend { page, breadcrumbs, texts, sentences, back });

@@ -99,7 +99,7 @@ async fn ask(
         test: QuickTest::find(&service, &page, &at, &endpoint, Place::Enable).await?,
         effects,
         legend: texts.legend,
-        choices: choices(&service, page.texts, waiting, restorable),
+        choices: choices(&service, page.texts, &endpoint, restorable),
         fields: from_field(&at, &back),
         button: page.texts.enable_label(&endpoint).to_owned(),
         action: format!("{}/enable", endpoint_path(&at)),
@@ -110,7 +110,8 @@ async fn ask(
 }
 
 /// The choices that differ for these numbers of events. The one that loses least is first, and selected.
-fn choices(service: &Service, texts: &Texts, waiting: u64, restorable: u64) -> Vec<Choice> {
+fn choices(service: &Service, texts: &Texts, endpoint: &Endpoint, restorable: u64) -> Vec<Choice> {
+    let waiting = endpoint.backlog_events;
     let texts = &texts.enable;
     let mut choices = Vec::new();
     let mut add = |value, label, hint| {
@@ -118,7 +119,8 @@ fn choices(service: &Service, texts: &Texts, waiting: u64, restorable: u64) -> V
     };
     let without_dropped = if restorable > 0 { (texts.deliver_hint)(restorable) } else { String::new() };
     if restorable > 0 {
-        add("all", (texts.all)(restorable + waiting), (texts.all_hint)(restorable, waiting));
+        let label = if endpoint.dropped.gone > 0 { texts.all_kept } else { texts.all };
+        add("all", label(restorable + waiting), (texts.all_hint)(restorable, waiting));
     }
     if waiting > 0 {
         let retention = duration(service.policy.limits.dropped_retention);

@@ -25,6 +25,7 @@ pub struct Missing {
 pub struct LostNote {
     pub count: String,
     pub advice: Text,
+    /// How many of them the receiver may still lack.
     pub events: u64,
     pub copies: Option<String>,
     pub is_archive_incomplete: bool,
@@ -51,9 +52,10 @@ impl Missing {
         let mut lost_since_ms = None;
         if let Some(lost) = lost {
             let texts = &page.texts.overview;
+            let is_resent = replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay));
             let advice = if !lost.is_archived {
                 texts.lost_for_good
-            } else if replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay)) {
+            } else if is_resent {
                 texts.lost_resent
             } else if is_ready {
                 lost_since_ms = Some(lost.since_ms);
@@ -61,7 +63,7 @@ impl Missing {
             } else {
                 texts.lost_until_repair
             };
-            missing.lost = Some(LostNote::new(page, &lost, advice));
+            missing.lost = Some(LostNote::new(page, &lost, advice, is_resent));
         }
         if let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running) {
             missing.progress = Some((page.texts.replay.running)(replay.resent, replay.matched));
@@ -100,13 +102,13 @@ fn offer(
 }
 
 impl LostNote {
-    fn new(page: &Page, lost: &Lost, advice: Text) -> Self {
+    fn new(page: &Page, lost: &Lost, advice: Text, is_resent: bool) -> Self {
         let texts = &page.texts.mail;
         let label = if lost.is_archived { texts.lost } else { texts.gone };
         Self {
             count: format!("{label}: {}.", page.context.locale.events(lost.loss.events)),
             advice,
-            events: lost.loss.events,
+            events: if is_resent && lost.is_archived && !lost.is_archive_incomplete { 0 } else { lost.loss.events },
             copies: lost.loss.includes_copies().then(|| (texts.lost_copies)(lost.loss.copies)),
             is_archive_incomplete: lost.is_archive_incomplete,
             last: Timestamp(lost.loss.last_ms),

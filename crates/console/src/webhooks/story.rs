@@ -133,7 +133,7 @@ impl Story {
         }
     }
 
-    /// The number of lost events that it tells of.
+    /// The number of lost events that the receiver may still lack.
     pub fn lost_events(&self) -> u64 {
         self.missing.lost.as_ref().map_or(0, |lost| lost.events)
     }
@@ -153,6 +153,7 @@ impl Story {
             State::New => (texts.new, Some(texts.new_next)),
             State::Healthy if has_backlog => (catching_up.as_str(), None),
             State::Healthy => (texts.healthy, None),
+            State::Dropped if self.lost_events() > 0 => (texts.missing_some, Some(texts.missing_next)),
             State::Dropped => (missing.as_str(), Some(texts.missing_next)),
             State::Excluding => (page.texts.exclusions.title, None),
             State::Postponed => (texts.postponed, Some(texts.postponed_next)),

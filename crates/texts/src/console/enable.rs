@@ -25,6 +25,11 @@ texts! {
             en: format!("Everything it missed: {}", En.events(total)),
             es: format!("Todo lo que se perdió: {}", Es.events(total)),
         }
+        /// The same if other events were lost.
+        all_kept(total: u64) {
+            en: format!("Dropped and waiting: {}", En.events(total)),
+            es: format!("Descartados y en espera: {}", Es.events(total)),
+        }
         /// The numbers of dropped and of waiting events.
         all_hint(dropped: u64, waiting: u64) {
             en: format!("{dropped} dropped and {waiting} waiting, in their original order."),
@@ -97,8 +102,8 @@ texts! {
             es: format!("{} en Descartados.", count(left, "evento sigue", "eventos siguen")),
         }
         gone(gone: u64) {
-            en: format!("{} no longer stored.", count(gone, "event is", "events are")),
-            es: format!("{}.", count(gone, "evento ya no se conserva", "eventos ya no se conservan")),
+            en: format!("Lost from the queue: {}. The overview says what you can do.", En.events(gone)),
+            es: format!("Perdidos de la cola: {}. El resumen indica qué puedes hacer.", Es.events(gone)),
         }
         discarded(discarded: u64) {
             en: format!("{} discarded.", En.events(discarded)),

@@ -364,6 +364,10 @@ texts! {
             en: "The event is no longer in the list. It may have been resent already.",
             es: "El evento ya no está en la lista. Es posible que ya se haya reenviado.",
         }
+        see_lost {
+            en: "They are not in this list. See what you can do.",
+            es: "No están en esta lista. Consulta qué puedes hacer.",
+        }
         show_discarded(events: u64) {
             en: format!("Skipped or discarded by hand, and resent only if you select them: {}", En.events(events)),
             es: format!("Omitidos o descartados a mano, que solo se reenvían si los eliges: {}", Es.events(events)),
@@ -422,6 +426,10 @@ texts! {
         include_discarded {
             en: "Include events that were skipped or discarded by hand",
             es: "Incluir los eventos omitidos o descartados a mano",
+        }
+        resent_left_out {
+            en: "Dropped and lost events that you have already resent are not offered again.",
+            es: "Los eventos descartados y perdidos que ya has reenviado no se ofrecen otra vez.",
         }
         with_discarded {
             en: "This includes any events that were skipped or discarded by hand.",

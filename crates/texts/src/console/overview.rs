@@ -26,6 +26,8 @@ texts! {
             en: format!("Your server is missing {}", En.events(dropped)),
             es: format!("A tu servidor le {} {}", if dropped == 1 { "falta" } else { "faltan" }, Es.events(dropped)),
         }
+        /// The same if it has also lost events, which have their own count.
+        missing_some { en: "Your server is missing events", es: "A tu servidor le faltan eventos" }
         missing_next {
             en: "New events are sent as usual. Resend the dropped ones before they expire.",
             es: "Los eventos nuevos se envían con normalidad. Reenvía los descartados antes de que caduquen.",
@@ -36,8 +38,8 @@ texts! {
             es: "Superaron un límite antes de llegar a tu servidor. Reenvíalos si aún no lo has hecho.",
         }
         lost_until_repair {
-            en: "They are in the event history. This page offers them once the webhook works.",
-            es: "Están en el historial de eventos. Esta página te los ofrecerá cuando el webhook funcione.",
+            en: "They are in the event history. The overview offers them once the webhook works.",
+            es: "Están en el historial de eventos. El resumen te los ofrecerá cuando el webhook funcione.",
         }
         lost_resent {
             en: "Those in the event history have been resent.",

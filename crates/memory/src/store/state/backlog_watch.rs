@@ -33,13 +33,14 @@ impl EndpointState {
         }
     }
 
+    /// Readings outlast failed attempts, because the waits for retries are part of the receiver's speed.
     pub fn measure_progress(&mut self, now_ms: u64) {
         let is_late = self.oldest_ms().is_some_and(|oldest_ms| oldest_ms + PROGRESS_AFTER_MS <= now_ms);
         let has_postponed_lane =
             self.lanes.values().any(|lane| lane.is_waiting(now_ms) && !lane.has_token && lane.lease.is_some());
-        if !is_late || !self.may_send() || self.is_inactive() || has_postponed_lane {
+        if !is_late || !self.may_send() || has_postponed_lane {
             self.readings = None;
-        } else {
+        } else if !self.is_inactive() {
             self.readings = Some(keep_readings(self.readings, self.reading(now_ms)));
         }
     }

@@ -110,7 +110,7 @@ fn a_webhook_disabled_by_the_quota_in_english() {
 
     What happened: Your server answered 503: the application is not available.
     Likely cause: It is probably stopped, restarting or overloaded, and a proxy answers in its place.
-    What to do: Check that the application runs, and that the proxy reaches it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include the dropped events. The webhook gets no events until you enable it.
+    What to do: Check that the application runs, and that the proxy reaches it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
@@ -145,7 +145,7 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
 
     Qué pasó: Tu servidor respondió 503: la aplicación no está disponible.
     Causa probable: Es probable que esté detenida, reiniciándose o sobrecargada, y que un proxy responda en su lugar.
-    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy llegue a ella. Cuando tu servidor esté listo, abre el webhook, selecciona Probar y después Habilitar. Los eventos en espera llegarán en orden. Puedes incluir los eventos descartados. El webhook no recibirá eventos hasta que lo habilites.
+    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy llegue a ella. Cuando tu servidor esté listo, abre el webhook, selecciona Probar y después Habilitar. Los eventos en espera llegarán en orden. Puedes incluir los eventos descartados que quepan en la cola. El webhook no recibirá eventos hasta que lo habilites.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
@@ -273,7 +273,7 @@ fn a_webhook_that_the_receiver_calls_gone() {
 
     What happened: Your server answered 410: this URL is gone for good.
     Likely cause: The automation behind it was probably deleted or turned off.
-    What to do: Give the webhook a new URL, or delete it if you do not need it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include the dropped events. The webhook gets no events until you enable it.
+    What to do: Give the webhook a new URL, or delete it if you do not need it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 

@@ -13,10 +13,12 @@ end
 
 local function measure_progress(endpoint, waiting, oldest_ms)
   local is_late = waiting > 0 and oldest_ms + PROGRESS_AFTER_MS <= now
-  if not is_late or not may_send(endpoint) or is_inactive(endpoint) or has_postponed_lane(endpoint) then
+  if not is_late or not may_send(endpoint) or has_postponed_lane(endpoint) then
     call('HDEL', endpoint.key, 'readings')
     return
   end
+  -- The readings outlast failed attempts, because the waits for retries are part of the receiver's speed.
+  if is_inactive(endpoint) then return end
   local readings = read_readings(call('HGET', endpoint.key, 'readings'))
   local left = endpoint.last_seq - readings.newer_seq + readings.newer_waiting - waiting
   if readings.newer_ms == 0 or readings.newer_ms > now then
