@@ -6,7 +6,7 @@
 //! The measurement starts again after anything that would give a wrong speed:
 //!
 //! - An eviction or a jump of the sequence numbers would look like a burst of deliveries.
-//! - An outage on either side, or an earlier pace of a gentle start, would look like a slow receiver.
+//! - An egress outage, or an earlier pace of a gentle start, would look like a slow receiver.
 
 /// A backlog is measured once its oldest event is this old. The first forecast takes as long again.
 pub const PROGRESS_AFTER_MS: u64 = 5_000;

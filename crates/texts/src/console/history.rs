@@ -365,8 +365,8 @@ texts! {
             es: "El evento ya no está en la lista. Es posible que ya se haya reenviado.",
         }
         see_lost {
-            en: "They are not in this list. See what you can do.",
-            es: "No están en esta lista. Consulta qué puedes hacer.",
+            en: "They are not in this list. If your server still lacks them, see the overview.",
+            es: "No están en esta lista. Si aún le faltan a tu servidor, consulta el resumen.",
         }
         show_discarded(events: u64) {
             en: format!("Skipped or discarded by hand, and resent only if you select them: {}", En.events(events)),

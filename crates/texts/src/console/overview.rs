@@ -134,7 +134,7 @@ texts! {
         test_hint { en: "Sends your server a sample with invented data.", es: "Envía a tu servidor un ejemplo ficticio." }
         test_first { en: "Not sure that your server works?", es: "¿No sabes si tu servidor ya funciona?" }
         details { en: "Details", es: "Detalles" }
-        enable_hint { en: "Your server gets what it missed, in order.", es: "Tu servidor recibe lo pendiente, en orden." }
+        enable_hint { en: "Sends the waiting events, in order.", es: "Tu servidor recibe lo pendiente, en orden." }
         accept(status: u16) { en: format!("Count {status} as delivered"), es: format!("Contar {status} como entregado") }
         accepted(status: u16) {
             en: format!("From now on, {status} counts as delivered."),
