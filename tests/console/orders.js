@@ -15,13 +15,13 @@ const WORDS = {
     en: {
         field: "text in the body", searched: "We searched the stored bodies", delivered: "Delivered", type: "Event type",
         none: "No event was found.", more: "More filters", subject: "Subject ID", again: "Resend events", confirm: "Resend",
-        question: "Resend 2 events?", done: "Events resent: 2 of 2", back: "Change the filters", noMatch: "Nothing matched",
+        question: "Resend 2 events?", done: "Events resent: 2 of 2", back: "Go back", noMatch: "Nothing matched",
     },
     es: {
         field: "texto del cuerpo", searched: "Hemos buscado palabras completas", delivered: "Entregado", type: "Tipo de evento",
         none: "No se ha encontrado ningún evento.", more: "Más filtros", subject: "ID del sujeto", again: "Reenviar eventos",
         confirm: "Reenviar", question: "¿Reenviar 2 eventos?", done: "Eventos reenviados: 2 de 2",
-        back: "Cambiar los filtros", noMatch: "Nada coincide",
+        back: "Volver", noMatch: "Nada coincide",
     },
 };
 const WINDOWS = { en: { width: 1200, height: 800 }, es: { width: 390, height: 800 } };
@@ -63,6 +63,8 @@ module.exports = (shared) => describe("orders", { concurrency: false }, () => {
             const { page } = user;
             await enter(page, words.field, "1234");
             assert.deepEqual(await page.locator("#found-rows :is(code, .state)").allTextContents(), [order, words.delivered]);
+            assert.ok(await page.getByText(words.searched).isHidden(), "the limits of the search are shown on request");
+            await page.locator("#searching summary").click();
             await page.getByText(words.searched).waitFor();
             await user.checkPage(`orders-found-${language}`);
             await enter(page, words.type, "order.refunded");

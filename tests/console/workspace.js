@@ -103,7 +103,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
     it("a delivery appears without reloading the page", async () => {
         await publish("first", "ana", { text: "hello" });
         await page.getByRole("rowheader", { name: "first" }).waitFor();
-        await page.locator("#live table").getByText("Delivered", { exact: true }).waitFor();
+        await page.locator("#live table.rows").getByText("Delivered", { exact: true }).waitFor();
         await page.getByRole("heading", { name: "Events are being delivered" }).waitFor();
         await user.checkPage("endpoint");
     });
