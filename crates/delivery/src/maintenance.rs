@@ -22,7 +22,6 @@
 //! - Partitions are served in turn. A workspace with thousands of due endpoints delays only its own partition, by two
 //!   seconds per thousand.
 //! - The sweep speeds up if a partition has no schedule or the limits have changed, so neither case needs a migration.
-//!   It also speeds up to rebuild a damaged list of borrowers.
 
 mod walk;
 

@@ -101,11 +101,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("visits", "sorted set", "endpoints, by the time at which maintenance is due, in ms; see lua/include/visits.lua"),
     ("releasing", "set", "endpoints to which a new plan or rate of their workspace has to be applied"),
     ("replaying", "set", "endpoints with a running replay"),
-    (
-        "borrowers",
-        "hash",
-        "endpoints beyond the plain limits, as they were last measured; see lua/include/borrowing.lua",
-    ),
+    ("borrowers", "hash", "endpoints beyond the plain limits; see lua/include/borrowing.lua"),
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),
     ("journal", "list", "records that wait for the archive; see lua/include/journal.lua"),
     ("erasures", "hash", "erasures that wait for the archive; see lua/include/erasures.lua"),

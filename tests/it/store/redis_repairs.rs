@@ -1,4 +1,4 @@
-//! Events that arrive while a queue or a dropped list is damaged, and after an operator has deleted or restored its keys.
+//! Events that arrive while a queue or a dropped list is damaged, and after an operator has deleted its keys.
 
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::settings::policy::{Limits, Policy};
@@ -194,29 +194,6 @@ async fn maintenance_leaves_a_dropped_list_alone_while_some_of_its_keys_are_miss
         fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Dropped, &[ev("1"), ev("2")]).await.unwrap();
         assert_eq!(fixture.deliver_all().await, ["1", "2"], "{names:?}");
     }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_dropped_list_that_was_deleted_and_restored_is_counted_again_and_expires() {
-    let fixture = store_with(Limits { backlog_events: 1, dropped_events: 3, ..Limits::default() }).await;
-    publish_each(&fixture, &["1", "2", "3", "4"]).await;
-    let before = fixture.endpoint("ep_a").await.dropped;
-    for name in DROPPED_KEYS {
-        fixture.server().cli(&["RENAME", &key(&format!("{name}:w/ep_a")), &format!("backup-{name}")]).await;
-    }
-    fixture.publish(&["5"]).await;
-    assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 1);
-    for name in DROPPED_KEYS {
-        fixture.server().cli(&["RENAME", &format!("backup-{name}"), &key(&format!("{name}:w/ep_a"))]).await;
-    }
-    fixture.deliver_all().await;
-    fixture.run_maintenance().await;
-    assert_eq!(fixture.endpoint("ep_a").await.dropped, before);
-
-    fixture.advance(72 * HOUR);
-    fixture.run_maintenance().await;
-    assert_no_dropped_keys(&fixture).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -3,13 +3,12 @@
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest oldest_enabled paced journal visits
---@keys partition borrowers
 --@keys workspace key failures
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
 --@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types clock_steps
 --@include backlog_warnings readings
---@include discarding borrowing
+--@include discarding
 --@records ended_generation certificate
 --@constants DROP_WARNING_INTERVAL_MS ROW_ENDED_MS DROP_DROPPED_MS
 local rest = args.limit
@@ -221,7 +220,6 @@ local function maintain(endpoint)
   endpoint.is_visit_requested = true
   -- `save_and_release` needs this record, and must not be the first to find it damaged.
   if endpoint.is_restricted == 1 then health_of(endpoint) end
-  list_if_borrower(endpoint)
   if shorten_waits(endpoint, clock) then clock.has_shortened_waits = true end
   forget_later_times(endpoint)
   resume_recovery(endpoint)

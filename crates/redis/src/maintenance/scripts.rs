@@ -82,19 +82,6 @@ declare_scripts! {
     /// Returns zeros for an endpoint within the plain limits.
     MeasureBorrower = "measure_borrower" {} -> OnLanes<BorrowerReply>;
 
-    ResetBorrowers = "reset_borrowers" {
-        partition: Key,
-        borrowers: Key,
-        /// The field that is deleted, instead of the whole key.
-        entry: Option<Bytes>,
-    } -> ();
-
-    EvictUnreadable = "evict_unreadable" {
-        /// The maximum number of events to delete, and the number of bytes to free. With 0, it only measures.
-        limit: usize,
-        bytes: u64,
-    } -> UnreadableReply;
-
     /// Returns whether the owner was warned.
     WarnBehind = "warn_behind" {} -> OnLanes<bool>;
 
@@ -190,14 +177,6 @@ replies! {
         dropped_bytes: u64,
         /// The memory of the waiting and dropped events.
         memory: u64,
-    }
-
-    struct UnreadableReply {
-        freed_bytes: u64,
-        /// The events that were deleted from its lanes, and from its dropped list.
-        dropped: u64,
-        deleted: u64,
-        left: BorrowerReply,
     }
 
     struct PurgeReply {

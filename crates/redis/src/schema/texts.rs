@@ -184,7 +184,7 @@ text_record! {
 }
 
 text_record! {
-    /// A value of the hash `borrowers`: the endpoint as it was last measured.
+    /// A value of the hash `borrowers`: the endpoint when its loan began. Only the release of format 7 reads it.
     struct BorrowerText<'a> as "borrower" separated by ' ' {
         /// 1 if its hash could not be read.
         is_unreadable: u8,

@@ -42,23 +42,18 @@ local function delete_dropped(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
--- Derives the record of the dropped list from its entries, if something other than Recadero has deleted or restored them.
--- Returns whether it did. This reads the whole list once, as a restore has done. `is_copy` says that the record is
--- from a backup, so its bytes can be wrong even if its number of events is right.
-local function recount_dropped(endpoint, is_copy)
+-- Derives the record of the dropped list from its entries, if something other than Recadero has deleted them.
+-- Returns whether it did.
+local function recount_dropped(endpoint)
   local list, events = dropped_list(endpoint), size_of('HLEN', endpoint.dropped) or 0
-  if events == list.events and not is_copy then return false end
-  local is_restored = events > list.events
-  -- Entries that came back without their index would take the room of new events.
-  if is_restored and events > (size_of('ZCARD', endpoint.dropped_by_number) or 0) then return false end
+  if events == list.events then return false end
   if events == 0 then call('UNLINK', endpoint.dropped_bodies, endpoint.dropped_by_number, endpoint.dropped_by_time) end
-  local bytes, discarded, oldest_ms = 0, 0, now
+  local bytes, discarded = 0, 0
   for _, text in ipairs(events > 0 and call('HVALS', endpoint.dropped) or {}) do
     local entry = read_dropped_event(text)
     bytes = bytes + read_metadata(entry.metadata).bytes
-    if entry.reason == 'discarded' then discarded = discarded + 1 else oldest_ms = math.min(oldest_ms, entry.dropped_ms) end
+    if entry.reason == 'discarded' then discarded = discarded + 1 end
   end
-  if is_restored and discarded < events then list.unwarned_since_ms = oldest_ms end
   list.discarded = discarded
   resize_dropped_list(endpoint, events - list.events, bytes - list.bytes)
   return true
@@ -66,10 +61,10 @@ end
 
 -- Corrects the record of the dropped list. A list whose keys disagree may be under repair, so it is left alone until a limit
 -- needs its room. An entry with a shared body has none of its own. Returns whether it recounted the list.
-local function repair_dropped(endpoint, is_copy)
+local function repair_dropped(endpoint)
   local entries, bodies, by_number, by_time = dropped_sizes(endpoint)
   local do_keys_agree = entries == by_number and entries == by_time and entries >= bodies
-  return do_keys_agree and (is_copy or entries ~= dropped_list(endpoint).events) and recount_dropped(endpoint, is_copy)
+  return do_keys_agree and entries ~= dropped_list(endpoint).events and recount_dropped(endpoint)
 end
 
 -- Deletes an event of the dropped list because of a limit.

@@ -29,9 +29,8 @@ local function read_records(key, ids)
   return records
 end
 
--- `records_of` has the arguments and the result of `read_records`.
-local function load_frame(frame, records_of)
-  local key, at, count = 1, 1, nil
+local function load_frame()
+  local frame, key, at, count = context.frame, 1, 1, nil
   local function next_count()
     count, at = struct.unpack(COUNT_FORMAT, frame, at)
     return count
@@ -49,7 +48,7 @@ local function load_frame(frame, records_of)
         local version
         version, at = struct.unpack('>s', frame, at)
         for i = 1, next_count() do ids[i], at = struct.unpack('>s', frame, at) end
-        local records = records_of(KEYS[key], ids)
+        local records = read_records(KEYS[key], ids)
         local endpoint
         endpoint, key = new_endpoint(records[1], key, workspace)
         if version ~= '' then endpoint.named_version = version end
@@ -63,7 +62,7 @@ local function load_frame(frame, records_of)
     end
   end
 end
-if context.frame ~= '' then load_frame(context.frame, read_records) end
+if context.frame ~= '' then load_frame() end
 
 -- The change of the number of waiting events, by partition.
 local waiting_change = {}

@@ -35,7 +35,7 @@ local function push_event(lane, bytes, rest, body)
   return call('RPUSH', lane.queue, decimal(endpoint.last_seq) .. ' ' .. now_text .. ' ' .. rest, body)
 end
 
--- Counts the events of a lane again after something other than Recadero has changed its list or its record. An event waits
+-- Counts the events of a lane again after something other than Recadero has changed its list. An event waits
 -- unless the record knows that the lane has passed it. The number of bytes is estimated.
 local function recount(lane)
   local endpoint = lane.endpoint
@@ -49,8 +49,6 @@ local function recount(lane)
   count_waiting(endpoint, waiting - lane.waiting_events)
   lane.waiting_bytes = lane.waiting_events > 0 and math.floor(lane.waiting_bytes * waiting / lane.waiting_events) or 0
   lane.kept_events, lane.waiting_events, lane.followers, lane.changed = kept, waiting, 0, true
-  -- The record may be older than the first shared body.
-  endpoint.shares_bodies, endpoint.changed = 1, true
 end
 
 -- The head has left the lane, and with it the lease.
