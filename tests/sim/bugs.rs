@@ -551,7 +551,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::HistoryKept,
         file: "crates/delivery/src/memory/cutter.rs",
-        correct: "HistoryKind::Deliveries, «Relief::of(&node).deliveries»",
+        correct: "Relief::of(&node).deliveries",
         wrong: "0",
     },
     Patch {
@@ -632,9 +632,15 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::EvictsBeforeBorrowed,
-        file: "crates/delivery/src/memory.rs",
-        correct: "bytes_to_free(node.usage) == 0",
-        wrong: "true",
+        file: "crates/delivery/src/memory/lender.rs",
+        correct: "self.components.store.borrowers(&partitions).await?",
+        wrong: "Vec::<Borrower>::new()",
+    },
+    Patch {
+        bug: Bug::LoanDisplacesLogs,
+        file: "crates/delivery/src/memory/cutter.rs",
+        correct: "loans.is_some()",
+        wrong: "false",
     },
     Patch {
         bug: Bug::DamageStopsMaintenance,

@@ -200,6 +200,7 @@ bugs! {
     behind_stops_intake BehindStopsIntake 1_000_000_000,
     evicts_small_instead EvictsSmallInstead 1_000_000_000,
     evicts_before_borrowed EvictsBeforeBorrowed 800_000_000,
+    loan_displaces_logs LoanDisplacesLogs 800_000_000,
     damage_stops_maintenance DamageStopsMaintenance 1_000_000_134,
     damage_stops_replays DamageStopsReplays 1_000_000_170,
     jump_expires_events JumpExpiresEvents 1_000_000_031,

@@ -363,6 +363,12 @@ impl SimStore {
     }
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
+        if self.borrowers.is_some() && kind == HistoryKind::Deliveries {
+            self.trace_memory().await;
+            let partitions: Vec<_> = (0..self.partitions).map(Partition).collect();
+            let lent = self.memory.borrowers(&partitions).await?.iter().map(|it| it.memory).sum();
+            self.trace.record(TraceEvent::RecentHistoryCut { endpoint: candidate.endpoint.to_string(), lent });
+        }
         let reply = self.memory.cut_history(candidate, kind).await;
         self.op_log.record(|| (Op::CutHistory(candidate.clone(), kind), op_log::format_cut(&reply)));
         reply
@@ -628,6 +634,10 @@ impl MaintenanceStore for Connection {
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
         self.process.call(self.store.cut_history(candidate, kind)).await
+    }
+
+    async fn cut_summaries(&self, candidate: &EvictionCandidate) -> Result<HistoryCut> {
+        self.process.call(self.memory().cut_summaries(candidate)).await
     }
 
     async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {

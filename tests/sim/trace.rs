@@ -236,6 +236,11 @@ pub enum TraceEvent {
         spare_deliveries: u64,
         spare_failures: u64,
     },
+    /// A log is about to lose recent rows and payloads, while the store has lent this much memory.
+    RecentHistoryCut {
+        endpoint: String,
+        lent: u64,
+    },
     /// Other endpoints than before are beyond the plain limits.
     BorrowersChanged {
         endpoints: Vec<String>,

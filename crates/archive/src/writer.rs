@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
 use recadero_core::ids::Partition;
+use recadero_core::memory_pressure::borrowing::without_loans;
+use recadero_core::memory_pressure::usage_permille;
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::format::FORMAT_EVENT_LOG;
 use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
@@ -110,9 +112,27 @@ impl Archive {
             return Vec::new();
         }
         let memory = self.parts.store.memory_usage().await.map(|usage| usage.fullest).unwrap_or_default();
-        let rule = WriteRule::new(&self.parts.policy, &journals, memory);
-        let is_due = |journal: &&JournalStatus| rule.is_due(journal, owner.owns(journal.partition));
-        journals.iter().filter(is_due).map(|journal| journal.partition).collect()
+        let due_at = |memory| -> Vec<Partition> {
+            let rule = WriteRule::new(&self.parts.policy, &journals, memory);
+            let is_due = |journal: &&JournalStatus| rule.is_due(journal, owner.owns(journal.partition));
+            journals.iter().filter(is_due).map(|journal| journal.partition).collect()
+        };
+        let due = due_at(memory);
+        // Borrowed memory is no reason for early files. It is measured only if the memory makes a difference.
+        if due == due_at((0, 0)) {
+            return due;
+        }
+        due_at(self.fullest_without_loans().await.unwrap_or(memory))
+    }
+
+    async fn fullest_without_loans(&self) -> Option<(u64, u64)> {
+        let mut usages = Vec::new();
+        for node in self.parts.store.memory_reports().await.ok()? {
+            let partitions: Vec<_> = node.partitions.iter().map(|(partition, _)| *partition).collect();
+            let borrowers = self.parts.store.borrowers(&partitions).await.ok()?;
+            usages.push(without_loans(node.usage, borrowers.iter().map(|it| it.memory).sum()));
+        }
+        usages.into_iter().max_by_key(|(used, max)| usage_permille(*used, *max))
     }
 
     /// Writes a segment of each partition, unless the storage fails. Returns whether any has more records.

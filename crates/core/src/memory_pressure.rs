@@ -10,6 +10,8 @@
 //! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind], or
 //!    that an egress outage has postponed
 //!
+//! While borrowed events can pay for a shortage, there is no pressure, and the newest history stays.
+//!
 //! After Recadero itself has delayed deliveries, enabled endpoints keep their events for a [`drain_time`]. An egress outage
 //! starts none while most workspaces are served.
 //!
@@ -112,6 +114,7 @@ fn excess(used: u64, max: u64, percent: u64) -> u64 {
 pub struct EvictionCandidates {
     by_size: BTreeSet<EvictionCandidate>,
     bytes: BTreeMap<(WorkspaceId, EndpointId), u64>,
+    total: u64,
 }
 
 impl EvictionCandidates {
@@ -119,15 +122,18 @@ impl EvictionCandidates {
     pub fn update(&mut self, candidate: EvictionCandidate) {
         let key = (candidate.workspace.clone(), candidate.endpoint.clone());
         if let Some(bytes) = self.bytes.remove(&key) {
+            self.total -= bytes;
             self.by_size.remove(&EvictionCandidate { bytes, ..candidate.clone() });
         }
         if candidate.bytes > 0 {
+            self.total += candidate.bytes;
             self.bytes.insert(key, candidate.bytes);
             self.by_size.insert(candidate);
         }
         if self.by_size.len() > CANDIDATES_MAX
             && let Some(smallest) = self.by_size.pop_first()
         {
+            self.total -= smallest.bytes;
             self.bytes.remove(&(smallest.workspace, smallest.endpoint));
         }
     }
@@ -136,6 +142,12 @@ impl EvictionCandidates {
     pub fn add(&mut self, candidate: EvictionCandidate) {
         let known = self.bytes.get(&(candidate.workspace.clone(), candidate.endpoint.clone())).copied().unwrap_or(0);
         self.update(EvictionCandidate { bytes: known + candidate.bytes, ..candidate });
+    }
+
+    /// The bytes of all candidates.
+    #[doc(hidden)]
+    pub fn total(&self) -> u64 {
+        self.total
     }
 
     /// The largest candidate.

@@ -239,6 +239,8 @@ pub enum Bug {
     /// Events within the limits are evicted while another workspace has borrowed memory.
     #[doc(hidden)]
     EvictsBeforeBorrowed,
+    /// Logs lose their recent rows although borrowed events could go instead.
+    LoanDisplacesLogs,
     /// A failure at the lowest pace keeps a gentle start from speeding up.
     #[doc(hidden)]
     SlowsAtLowestPace,

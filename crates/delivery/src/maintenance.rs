@@ -31,7 +31,6 @@ use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::Partition;
-use recadero_core::memory_pressure::usage_permille;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::{Omissions, StorePart};
@@ -149,7 +148,7 @@ struct Maintenance {
     sweep: Walk,
     /// By how many endpoints the sweep has exceeded its rate.
     swept_in_advance: u64,
-    /// Whether the memory usage is above [`HURRY_ABOVE_PERMILLE`].
+    /// Whether the memory usage without loans is above [`HURRY_ABOVE_PERMILLE`].
     is_filling: bool,
     memory: Memory,
     urgency: Urgency,
@@ -180,7 +179,7 @@ impl Maintenance {
             let _ = replays::advance(&self.components, &self.waker, mine, self.partitions).await;
         }
         let usage = self.components.store.memory_usage().await?;
-        self.is_filling = usage_permille(usage.fullest.0, usage.fullest.1) > HURRY_ABOVE_PERMILLE;
+        self.is_filling = self.memory.permille_without_loans(usage) > HURRY_ABOVE_PERMILLE;
         if let Ok(urgency) = self.memory.relieve(usage).await {
             self.urgency = urgency;
         }

@@ -18,11 +18,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::borrowing::{repayment, without_loans};
 use recadero_core::memory_pressure::forecast::{FORECAST_MAX, Forecast};
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::relief::{BehindRule, Evictions, Holder, Relief, lower_largest, scale};
 use recadero_core::memory_pressure::report::{EndpointMemory, NodeMemory};
-use recadero_core::memory_pressure::{EvictionCandidate, MemoryPressure, bytes_to_free, history_to_free};
+use recadero_core::memory_pressure::{
+    EvictionCandidate, MemoryPressure, bytes_to_free, history_to_free, usage_permille,
+};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::MemoryUsage;
@@ -145,6 +148,12 @@ impl Memory {
         self.pressure.is_active()
     }
 
+    /// How full the fullest node is without its loans, in thousandths of the limit.
+    pub fn permille_without_loans(&self, usage: MemoryUsage) -> u64 {
+        let (used, max) = self.lender.fullest_without_loans().unwrap_or(usage.fullest);
+        usage_permille(used, max)
+    }
+
     /// Forgets the partitions that other deliverers have taken over.
     pub fn keep_only(&mut self, mine: &[Partition]) {
         self.findings.retain(|partition, _| mine.contains(partition));
@@ -153,7 +162,7 @@ impl Memory {
     /// Takes in a step of maintenance, and reports its partition after the last one.
     pub async fn record(&mut self, partition: Partition, is_first: bool, step: &MaintenanceStep) -> Result<()> {
         for EndpointMemory { workspace, endpoint, footprint, .. } in &step.memory {
-            self.histories.set(partition, workspace, endpoint, footprint);
+            self.histories.set(partition, workspace, endpoint, footprint, footprint.spare_deliveries);
         }
         if !self.has_read_reports {
             // An error is reported when the reports are read at the end of the round.
@@ -174,27 +183,50 @@ impl Memory {
 
     /// Frees what this process has to free of failures and events.
     pub async fn relieve(&mut self, usage: MemoryUsage) -> Result<Urgency> {
-        let (used, max) = usage.fullest;
+        let (_, max) = usage.fullest;
         let urgency = if max == 0 { Urgency::Unlimited } else { self.cutter.wake().max(Urgency::Watching) };
-        if self.pressure.update(usage.fullest) {
-            tracing::warn!(used, max, "Redis memory above 80 %: cutting history, then evicting inactive backlogs");
-        }
         let now = self.components.clock.monotonic();
         self.refused_until.retain(|_, until| *until > now);
         self.warned_until.retain(|_, until| *until > now);
-        if history_to_free(usage.fullest) == 0 {
+        let has_room = history_to_free(usage.fullest) == 0;
+        let is_calm = bytes_to_free(usage.fullest) == 0 && !self.pressure.is_active();
+        if has_room || is_calm && self.lender.fullest_without_loans().is_some() {
+            self.pressure.update(usage.fullest);
             self.nodes.values_mut().for_each(|node| (node.events_due, node.borrowed_due) = (0, 0));
-            return Ok(urgency.min(Urgency::Watching));
+            return Ok(if has_room { urgency.min(Urgency::Watching) } else { urgency });
         }
         let nodes = self.read_reports().await?;
         let rule = self.behind_rule(&nodes);
+        let mut usages = Vec::new();
         for node in &nodes {
+            let Ok(loans) = self.lender.paying_loans(node).await else { continue };
+            usages.push(without_loans(node.usage, loans.unwrap_or(0)));
+            if loans.is_some() {
+                self.repay(node).await;
+                continue;
+            }
             match self.without_borrowed(node).await {
                 Some(node) => self.relieve_node(&node, rule).await,
                 None => self.node(node).events_due = 0,
             }
         }
+        let fullest = usages.into_iter().max_by_key(|(used, max)| usage_permille(*used, *max));
+        let (used, max) = fullest.unwrap_or(usage.fullest);
+        if self.pressure.update((used, max)) {
+            tracing::warn!(used, max, "Redis memory above 80 %: cutting history, then evicting inactive backlogs");
+        }
         Ok(if self.pressure.is_active() { urgency.max(Urgency::Searching) } else { urgency })
+    }
+
+    /// Lets loans pay for the shortage of a node, if two looks in a row have found one.
+    async fn repay(&mut self, node: &NodeMemory) {
+        let needed = repayment(node.usage, self.cutter.unprotected(node));
+        let memory = needed.min(std::mem::replace(&mut self.node(node).borrowed_due, needed));
+        self.node(node).events_due = 0;
+        if memory > 0 {
+            // The heartbeat reports a store that is unavailable.
+            let _ = self.lender.take_back(node, memory).await;
+        }
     }
 
     /// Reports the memory of the whole store by kind, and the forecast.

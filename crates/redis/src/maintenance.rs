@@ -87,12 +87,12 @@ impl MaintenanceStore for RedisStore {
     }
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
-        let EvictionCandidate { workspace, endpoint, .. } = candidate;
-        let cut = CutHistory { cuts_failures: kind == HistoryKind::Failures };
-        let reply = self.timed(StoreOperation::CutHistory, self.run_on_lanes(workspace, endpoint, &cut)).await?;
-        let Some(reply) = reply else { return Ok(HistoryCut::default()) };
-        let freed_bytes = reply.before.history.saturating_sub(reply.left.history);
-        Ok(HistoryCut { rows: reply.rows, payloads: reply.payloads, freed_bytes, left: Footprint::from(reply.left) })
+        self.run_cut(candidate, CutHistory { cuts_failures: kind == HistoryKind::Failures, only_summaries: false })
+            .await
+    }
+
+    async fn cut_summaries(&self, candidate: &EvictionCandidate) -> Result<HistoryCut> {
+        self.run_cut(candidate, CutHistory { cuts_failures: false, only_summaries: true }).await
     }
 
     async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {
@@ -119,6 +119,14 @@ impl MaintenanceStore for RedisStore {
 }
 
 impl RedisStore {
+    async fn run_cut(&self, candidate: &EvictionCandidate, cut: CutHistory) -> Result<HistoryCut> {
+        let EvictionCandidate { workspace, endpoint, .. } = candidate;
+        let reply = self.timed(StoreOperation::CutHistory, self.run_on_lanes(workspace, endpoint, &cut)).await?;
+        let Some(reply) = reply else { return Ok(HistoryCut::default()) };
+        let freed_bytes = reply.before.history.saturating_sub(reply.left.history);
+        Ok(HistoryCut { rows: reply.rows, payloads: reply.payloads, freed_bytes, left: Footprint::from(reply.left) })
+    }
+
     async fn evict_from(&self, candidate: &EvictionCandidate, bytes: u64, includes_behind: bool) -> Result<Evicted> {
         let EvictionCandidate { workspace, endpoint, .. } = candidate;
         let evict = async {

@@ -12,6 +12,9 @@ const PRESSURE_PERCENT: u64 = 80;
 /// Endpoints that are behind lose events above this share.
 const CRITICAL_PERCENT: u64 = 90;
 
+/// Loans leave this share to the history of deliveries.
+const PROTECTED_PERCENT: u64 = 10;
+
 /// A receiver that answers within 5 s needs at most a minute for this many events.
 const EVENTS_PER_MINUTE_MIN: usize = 12;
 
@@ -31,7 +34,7 @@ pub struct MemoryModel {
     pressure_ended_ms: Option<u64>,
     /// The waiting events of the last eviction whose drops are still to follow in the trace.
     evicted_events: u64,
-    /// When the memory without the history of deliveries last stopped being above [`PRESSURE_PERCENT`].
+    /// When the memory without the unprotected history last stopped being above [`PRESSURE_PERCENT`].
     shortage_ended_ms: Option<u64>,
     /// The endpoints beyond the plain limits, and since when.
     borrowers: BTreeMap<String, u64>,
@@ -63,7 +66,23 @@ impl Model {
     }
 
     fn is_short_without_deliveries(&self) -> bool {
-        self.exceeds(self.memory.used - self.memory.spare_deliveries, PRESSURE_PERCENT)
+        self.exceeds(self.memory.used - self.unprotected_history(), PRESSURE_PERCENT)
+    }
+
+    fn unprotected_history(&self) -> u64 {
+        let percent = if self.memory.borrowers.is_empty() { 0 } else { PROTECTED_PERCENT };
+        self.memory.spare_deliveries.saturating_sub(self.settings.memory_max.unwrap_or(0) / 100 * percent)
+    }
+
+    /// Cuts halve logs, and deliverers cut at the same time. So half of the protected history is certain to stay.
+    pub fn check_floor_of_logs(&mut self, id: &str, lent: u64) {
+        let MemoryModel { used, spare_deliveries, .. } = self.memory;
+        let is_known = self.memory.borrowers.values().any(|since_ms| since_ms + DECISION_MS_MAX < self.now_ms);
+        let can_pay = is_known && !self.exceeds(used.saturating_sub(lent), HISTORY_PERCENT);
+        if can_pay && !self.exceeds(spare_deliveries, PROTECTED_PERCENT / 2) {
+            let text = format!("the log of {id} is cut, but {lent} bytes are lent and {spare_deliveries} are history");
+            self.violation(Invariant::Memory, text);
+        }
     }
 
     pub fn apply_borrowers(&mut self, endpoints: &[String]) {
@@ -137,7 +156,7 @@ impl Model {
 
     pub fn check_memory_at_end(&mut self) {
         let MemoryModel { used, spare_deliveries, .. } = self.memory;
-        if self.exceeds(used, HISTORY_PERCENT) && spare_deliveries > 0 {
+        if self.exceeds(used, HISTORY_PERCENT) && self.unprotected_history() > 0 {
             self.violation(
                 Invariant::Memory,
                 format!("{spare_deliveries} of {used} bytes are history that can be cut"),

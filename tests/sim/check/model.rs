@@ -287,6 +287,7 @@ impl Model {
             TraceEvent::MemoryMeasured { used, spare_deliveries, spare_failures } => {
                 self.apply_memory(*used, *spare_deliveries, *spare_failures);
             }
+            TraceEvent::RecentHistoryCut { endpoint, lent } => self.check_floor_of_logs(endpoint, *lent),
             TraceEvent::BorrowersChanged { endpoints } => self.apply_borrowers(endpoints),
             TraceEvent::BorrowedEvicted { endpoint, waiting, left, limit } => {
                 self.apply_eviction_of_borrowed(endpoint, *waiting, left < limit);

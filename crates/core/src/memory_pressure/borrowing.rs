@@ -13,6 +13,10 @@
 //! enough borrowed events to reach 85 % are evicted at once, and sometimes a little more. A burst can fill a small
 //! Redis before that is done; the intake then pauses with `store_full`, and resumes by itself.
 //!
+//! A node that loans have filled is in a normal state, as long as they [can pay](can_pay) for its shortage. The history of
+//! deliveries then keeps [a tenth](protected_history) of the memory. Beyond that, the summaries of older rows go first, and
+//! only then the recent rows and payloads of the largest logs.
+//!
 //! Each evicted event leaves a record of its drop, up to `RECADERO_LOG_EVENTS` per endpoint. These records are not
 //! evicted while anything is borrowed.
 //!
@@ -22,7 +26,7 @@ use std::collections::BTreeMap;
 
 use super::relief::{HISTORY_MARGIN, lower_largest, scale};
 use super::report::NodeMemory;
-use super::{SAFE_PERCENT, critical_bytes, excess};
+use super::{SAFE_PERCENT, bytes_to_free, critical_bytes, excess};
 use crate::ids::{EndpointId, WorkspaceId};
 use crate::settings::policy::Limits;
 
@@ -31,6 +35,12 @@ pub const BORROW_FACTOR: u64 = 50;
 
 /// A step of a trim or an eviction may stop after this many events. One step covers all events of an append.
 pub const DROPS_PER_STEP: usize = 300;
+
+/// The history that no loan displaces, in percent of the memory limit.
+const PROTECTED_PERCENT: u64 = 10;
+
+/// A shortage takes back this part of the limit in addition, so that not every new event causes an eviction.
+const HEADROOM_PARTS: u64 = 1_000;
 
 /// An endpoint that is beyond its plain limits.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -70,10 +80,34 @@ pub fn borrowed_bytes(limits: &Limits, events: u64, waiting_bytes: u64, dropped_
     by_bytes.max(by_events)
 }
 
+/// The usage of a node without the memory that it has lent.
+pub fn without_loans((used, max): (u64, u64), lent: u64) -> (u64, u64) {
+    (used.saturating_sub(lent), max)
+}
+
+/// Whether a node has loans, and taking them back is enough to keep it from memory pressure.
+pub fn can_pay(usage: (u64, u64), lent: u64) -> bool {
+    lent > 0 && lent >= bytes_to_free(usage)
+}
+
+/// The memory that the history of deliveries keeps while loans can pay.
+pub fn protected_history(node: &NodeMemory) -> u64 {
+    node.usage.1 / 100 * PROTECTED_PERCENT
+}
+
+/// The memory that such loans have to give back, if `unprotected` bytes of history are about to be cut.
+pub fn repayment(usage: (u64, u64), unprotected: u64) -> u64 {
+    match bytes_to_free(usage).saturating_sub(HISTORY_MARGIN * unprotected) {
+        0 => 0,
+        shortage => shortage + usage.1 / HEADROOM_PARTS,
+    }
+}
+
 /// The borrowed memory that a node takes back without waiting for new reports, because its intake is about to stop.
 pub fn urgent_memory(node: &NodeMemory) -> u64 {
     let (used, max) = node.usage;
-    let used = used.saturating_sub(HISTORY_MARGIN * node.footprint().spare_deliveries);
+    let unprotected = node.footprint().spare_deliveries.saturating_sub(protected_history(node));
+    let used = used.saturating_sub(HISTORY_MARGIN * unprotected);
     if critical_bytes((used, max)) > 0 { excess(used, max, SAFE_PERCENT) } else { 0 }
 }
 
@@ -147,13 +181,13 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_urgent_only_above_90_percent_without_the_history_of_deliveries() {
+    fn memory_is_urgent_only_above_90_percent_without_the_history_that_can_go() {
         let urgent = |usage, spare_deliveries| {
             let footprint = Footprint { spare_deliveries, ..Footprint::default() };
             let partitions = vec![(Partition(0), MemoryReport { footprint, ..MemoryReport::default() })];
             urgent_memory(&NodeMemory { usage, partitions })
         };
-        assert_eq!([urgent((900, 1_000), 0), urgent((950, 1_000), 0), urgent((950, 1_000), 50)], [0, 100, 0]);
+        assert_eq!([urgent((900, 1_000), 0), urgent((950, 1_000), 100), urgent((950, 1_000), 150)], [0, 100, 0]);
         assert_eq!(urgent((950, 0), 0), 0, "the limit is unknown");
     }
 }

@@ -121,6 +121,12 @@ pub trait MaintenanceStore: Send + Sync {
         Ok(Vec::new())
     }
 
+    /// Like [`cut_history`](Self::cut_history), but deletes the summaries of older rows, and nothing else.
+    #[doc(hidden)]
+    async fn cut_summaries(&self, _candidate: &EvictionCandidate) -> Result<HistoryCut> {
+        Ok(HistoryCut::default())
+    }
+
     /// Returns how many events were deleted from full dropped lists, as far as maintenance through this handle has found since
     /// the last call. Evicted and expired events do not count.
     #[doc(hidden)]

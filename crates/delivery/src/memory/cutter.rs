@@ -8,15 +8,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use recadero_core::memory_pressure::borrowing::protected_history;
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::relief::{Relief, share};
-use recadero_core::memory_pressure::report::NodeMemory;
+use recadero_core::memory_pressure::report::{Footprint, NodeMemory};
 use recadero_core::memory_pressure::{history_to_free, usage_permille};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::{Result, StoreError};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
+use super::histories::{Cut, DELIVERIES};
 use super::lender::Lender;
 use super::look_pause::{self, LookPause};
 use super::{Failed, Histories, Urgency, report_failure};
@@ -28,6 +30,9 @@ const CUT_TIME_MAX: Duration = Duration::from_millis(250);
 
 /// Above this memory usage, [`Histories`] follows the commits, in thousandths of the limit.
 const FOLLOW_COMMITS_PERMILLE: u64 = 400;
+
+/// History that has outgrown its protected memory is cut by this part of it in addition, so that such cuts are rare.
+const PROTECTED_SLACK_PARTS: u64 = 10;
 
 pub struct Cutter {
     components: Components,
@@ -79,7 +84,14 @@ impl Cutter {
         let mut urgency = if max == 0 { Urgency::Unlimited } else { Urgency::Watching };
         if history_to_free((used, max)) > 0 {
             for node in store.memory_reports().await? {
-                urgency = urgency.max(self.cut(&node, HistoryKind::Deliveries, Relief::of(&node).deliveries).await);
+                // A node that is unavailable cannot be cut either.
+                let Ok(loans) = self.lender.paying_loans(&node).await else { continue };
+                if loans.is_some() {
+                    self.cut_beside_loans(&node).await;
+                } else {
+                    let bytes = Relief::of(&node).deliveries;
+                    urgency = urgency.max(self.cut(&node, HistoryKind::Deliveries, bytes).await);
+                }
                 if self.lender.take_back_urgent(&node).await {
                     pause.shorten();
                 }
@@ -88,40 +100,84 @@ impl Cutter {
         Ok(urgency)
     }
 
-    /// Cuts the largest histories until this process has freed its share of `bytes`. An endpoint whose cut fails is passed
-    /// over until it is measured again.
+    /// The bytes of history that this process has yet to cut on a node whose loans can pay.
+    pub fn unprotected(&self, node: &NodeMemory) -> u64 {
+        let (mine, protected) = self.own_part(node);
+        self.histories.total(&mine, DELIVERIES).saturating_sub(protected)
+    }
+
+    /// A node with only the partitions of this process, and the memory that their history keeps beside loans.
+    fn own_part(&self, node: &NodeMemory) -> (NodeMemory, u64) {
+        let is_mine = |partition| self.members.is_mine(partition);
+        let mut mine = node.clone();
+        mine.partitions.retain(|(partition, _)| is_mine(*partition));
+        let of_others = node.footprint().spare_deliveries - mine.footprint().spare_deliveries;
+        let protected = protected_history(node);
+        (mine, share(node, HistoryKind::Deliveries, protected, is_mine).max(protected.saturating_sub(of_others)))
+    }
+
+    /// Cuts what loans may displace. It goes by [`Histories`], because the sweep does not hurry, and reports are old.
+    async fn cut_beside_loans(&self, node: &NodeMemory) {
+        let (mine, protected) = self.own_part(node);
+        let total = |cut| self.histories.total(&mine, cut);
+        if total(DELIVERIES) <= protected {
+            return;
+        }
+        let kept = protected - protected / PROTECTED_SLACK_PARTS;
+        let wanted = share(node, HistoryKind::Deliveries, history_to_free(node.usage), |it| self.members.is_mine(it));
+        let excess = total(DELIVERIES).saturating_sub(kept);
+        let Some(freed) = self.cut_largest(&mine, Cut::Summaries, excess.min(wanted)).await else { return };
+        let excess = total(DELIVERIES).saturating_sub(total(Cut::Summaries) + kept);
+        self.cut_largest(&mine, DELIVERIES, excess.min(wanted.saturating_sub(freed))).await;
+    }
+
+    /// Cuts the largest histories until this process has freed its share of `bytes`.
     pub async fn cut(&self, node: &NodeMemory, kind: HistoryKind, bytes: u64) -> Urgency {
-        let Components { store, clock, telemetry, .. } = &self.components;
         let wanted = share(node, kind, bytes, |partition| self.members.is_mine(partition));
+        match self.cut_largest(node, Cut::Half(kind), wanted).await {
+            None => Urgency::Watching,
+            Some(freed) if freed >= wanted => Urgency::Watching,
+            // Small gains are those of a store that is full of something else.
+            Some(freed) if freed < node.usage.1 / 1_000 => Urgency::Searching,
+            Some(_) => Urgency::Racing,
+        }
+    }
+
+    /// Returns the bytes that were freed, or `None` if the store is unavailable. An endpoint whose cut fails is skipped until
+    /// it is measured again.
+    async fn cut_largest(&self, node: &NodeMemory, kind: Cut, wanted: u64) -> Option<u64> {
+        let Components { store, clock, telemetry, .. } = &self.components;
         let (mut freed, started_at) = (0, clock.monotonic());
         while freed < wanted && clock.monotonic().saturating_sub(started_at) < CUT_TIME_MAX {
             let largest = self.histories.take_largest(node, kind, wanted - freed);
             if largest.is_empty() {
                 break;
             }
-            let cuts = join_all(largest.iter().map(|(_, candidate)| store.cut_history(candidate, kind))).await;
+            let cuts = join_all(largest.iter().map(|(_, candidate)| match kind {
+                Cut::Half(kind) => store.cut_history(candidate, kind),
+                Cut::Summaries => store.cut_summaries(candidate),
+            }))
+            .await;
             for ((partition, candidate), cut) in largest.into_iter().zip(&cuts) {
-                let cut = match cut {
-                    Ok(cut) => cut,
+                let left = match cut {
+                    Ok(cut) => {
+                        freed += cut.freed_bytes;
+                        telemetry.emit(&TelemetryEvent::HistoryCut { rows: cut.rows, payloads: cut.payloads });
+                        cut.left
+                    }
                     Err(error) => {
                         report_failure(&self.components, Failed::Endpoint(&candidate), error);
-                        continue;
+                        Footprint::default()
                     }
                 };
-                freed += cut.freed_bytes;
-                telemetry.emit(&TelemetryEvent::HistoryCut { rows: cut.rows, payloads: cut.payloads });
-                self.histories.set(partition, &candidate.workspace, &candidate.endpoint, &cut.left);
+                let summaries = if kind == Cut::Summaries { 0 } else { left.spare_deliveries };
+                self.histories.set(partition, &candidate.workspace, &candidate.endpoint, &left, summaries);
             }
             if cuts.iter().any(|cut| matches!(cut, Err(StoreError::Unavailable(_)))) {
-                return Urgency::Watching;
+                return None;
             }
         }
-        match freed {
-            _ if freed >= wanted => Urgency::Watching,
-            // Small gains are those of a store that is full of something else.
-            _ if freed < node.usage.1 / 1_000 => Urgency::Searching,
-            _ => Urgency::Racing,
-        }
+        Some(freed)
     }
 
     fn urgency(&self) -> MutexGuard<'_, Urgency> {

@@ -19,7 +19,19 @@ const ROW_BYTES: usize = 200;
 /// The number of cuts that are sent together. One by one, each would wait for the calls of a busy store.
 const CUTS_AT_ONCE: usize = 32;
 
-type Candidates = BTreeMap<(HistoryKind, Partition), EvictionCandidates>;
+/// What a cut deletes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Cut {
+    /// The older half of one kind of history.
+    Half(HistoryKind),
+    /// The summaries of older rows. Measurements do not tell them apart, so all history of deliveries counts until it has had
+    /// this cut.
+    Summaries,
+}
+
+pub const DELIVERIES: Cut = Cut::Half(HistoryKind::Deliveries);
+
+type Candidates = BTreeMap<(Cut, Partition), EvictionCandidates>;
 
 #[derive(Default)]
 pub struct Histories {
@@ -39,27 +51,42 @@ impl Histories {
             let bytes = (commit.row.excerpt.len() + events * (ROW_BYTES + commit.body_bytes / 2)) as u64;
             let (workspace, endpoint) = (commit.lane.workspace.clone(), commit.lane.endpoint.clone());
             let candidate = EvictionCandidate { bytes, workspace, endpoint };
-            self.lock().entry((HistoryKind::Deliveries, partition)).or_default().add(candidate);
+            let mut candidates = self.lock();
+            for cut in [DELIVERIES, Cut::Summaries] {
+                candidates.entry((cut, partition)).or_default().add(candidate.clone());
+            }
         }
     }
 
-    /// Replaces what is known of an endpoint by a measurement.
-    pub fn set(&self, partition: Partition, workspace: &WorkspaceId, endpoint: &EndpointId, footprint: &Footprint) {
+    /// Replaces what is known of an endpoint by a measurement. At most `summaries` bytes of it are summaries.
+    pub fn set(
+        &self,
+        partition: Partition,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        footprint: &Footprint,
+        summaries: u64,
+    ) {
         let mut candidates = self.lock();
-        for kind in [HistoryKind::Deliveries, HistoryKind::Failures] {
-            let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
-            let candidate = EvictionCandidate { bytes: footprint.spare(kind), workspace, endpoint };
-            candidates.entry((kind, partition)).or_default().update(candidate);
+        for (cut, bytes) in [
+            (DELIVERIES, footprint.spare_deliveries),
+            (Cut::Half(HistoryKind::Failures), footprint.spare_failures),
+            (Cut::Summaries, summaries),
+        ] {
+            let candidate = EvictionCandidate { bytes, workspace: workspace.clone(), endpoint: endpoint.clone() };
+            candidates.entry((cut, partition)).or_default().update(candidate);
         }
+    }
+
+    /// The known bytes on a node that such cuts could free.
+    pub fn total(&self, node: &NodeMemory, cut: Cut) -> u64 {
+        let candidates = self.lock();
+        let known = node.partitions.iter().filter_map(|(partition, _)| candidates.get(&(cut, *partition)));
+        known.map(EvictionCandidates::total).sum()
     }
 
     /// Takes the largest histories on a node, as many as it takes to free `bytes` by halving them.
-    pub fn take_largest(
-        &self,
-        node: &NodeMemory,
-        kind: HistoryKind,
-        bytes: u64,
-    ) -> Vec<(Partition, EvictionCandidate)> {
+    pub fn take_largest(&self, node: &NodeMemory, kind: Cut, bytes: u64) -> Vec<(Partition, EvictionCandidate)> {
         let mut candidates = self.lock();
         let (mut taken, mut expected) = (Vec::<(Partition, EvictionCandidate)>::new(), 0);
         while taken.len() < CUTS_AT_ONCE && expected < bytes {

@@ -9,9 +9,11 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::memory_pressure::borrowing::{Borrower, DROPS_PER_STEP, losses, urgent_memory};
+use recadero_core::memory_pressure::borrowing::{
+    Borrower, DROPS_PER_STEP, can_pay, losses, urgent_memory, without_loans,
+};
 use recadero_core::memory_pressure::report::NodeMemory;
-use recadero_core::memory_pressure::{EvictionCandidate, critical_bytes};
+use recadero_core::memory_pressure::{EvictionCandidate, critical_bytes, usage_permille};
 use recadero_core::store::{Result, StoreError};
 
 use super::{EVICTION_TIME_MAX, Failed, REFUSED_PAUSE, report_eviction, report_failure};
@@ -26,6 +28,20 @@ const STEPS_AT_ONCE: usize = 16;
 /// long in a deliverer that does not act for the node.
 const PAUSE_PER_BORROWER: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+
+/// How long a measurement shows that loans can pay, and that they cannot. Each borrower adds to both.
+const PAYING_FOR: Duration = Duration::from_secs(4);
+const NOT_PAYING_FOR: Duration = Duration::from_millis(200);
+
+/// The loans of a node, as last measured.
+#[derive(Clone, Copy)]
+struct Loans {
+    memory: u64,
+    /// The usage of the node at that time.
+    usage: (u64, u64),
+    /// From when its age counts, in monotonic time.
+    fresh_until: Duration,
+}
 
 /// What a node has lent after a look.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,13 +68,22 @@ pub struct Lender {
     /// The last measurement of each node, by its first partition. The lock is held while memory is taken back, because two
     /// loops do that, and both would evict for the same shortage.
     measured: tokio::sync::Mutex<BTreeMap<Partition, Measured>>,
+    /// By the first partition of each node.
+    loans: Mutex<BTreeMap<Partition, Loans>>,
     /// Until when borrowers whose eviction was refused are left out, in monotonic time.
     refused_until: Mutex<BTreeMap<(WorkspaceId, EndpointId), Duration>>,
 }
 
 impl Lender {
     pub fn new(components: Components, members: Arc<Members>, waker: Waker) -> Self {
-        Self { components, members, waker, measured: Default::default(), refused_until: Mutex::default() }
+        Self {
+            components,
+            members,
+            waker,
+            measured: Default::default(),
+            loans: Mutex::default(),
+            refused_until: Mutex::default(),
+        }
     }
 
     /// The borrowers of a node whose events can be evicted.
@@ -69,7 +94,34 @@ impl Lender {
         let mut refused_until = self.refused_until();
         refused_until.retain(|_, until| *until > now);
         borrowers.retain(|it| !refused_until.contains_key(&(it.workspace.clone(), it.endpoint.clone())));
+        let memory = borrowers.iter().map(|it| it.memory).sum();
+        let pause = PAUSE_MAX.min(5 * PAUSE_PER_BORROWER * u32::try_from(borrowers.len()).unwrap_or(u32::MAX));
+        self.loans().insert(node.first_partition(), Loans { memory, usage: node.usage, fresh_until: now + pause });
         Ok(borrowers)
+    }
+
+    /// The memory that a node has lent, if that can pay for its shortage.
+    pub async fn paying_loans(&self, node: &NodeMemory) -> Result<Option<u64>> {
+        let now = self.components.clock.monotonic();
+        let last = self.loans().get(&node.first_partition()).copied();
+        let lent = match last {
+            Some(last) if now < last.fresh_until + NOT_PAYING_FOR => last.memory,
+            Some(last) if now < last.fresh_until + PAYING_FOR && can_pay(node.usage, last.memory) => last.memory,
+            _ => self.borrowers(node).await?.iter().map(|it| it.memory).sum(),
+        };
+        Ok(can_pay(node.usage, lent).then_some(lent))
+    }
+
+    /// The recent usage of the node that is fullest without its loans. `None` if no loan is known.
+    pub fn fullest_without_loans(&self) -> Option<(u64, u64)> {
+        let now = self.components.clock.monotonic();
+        let mut loans = self.loans();
+        loans.retain(|_, it| now < it.fresh_until + PAYING_FOR);
+        if loans.values().all(|it| it.memory == 0) {
+            return None;
+        }
+        let usages = loans.values().map(|it| without_loans(it.usage, it.memory));
+        usages.max_by_key(|(used, max)| usage_permille(*used, *max))
     }
 
     /// Takes back what would stop the intake before maintenance looks again. Returns whether there was any.
@@ -167,6 +219,10 @@ impl Lender {
         report_failure(&self.components, Failed::Endpoint(&candidate), error);
         let until = self.components.clock.monotonic() + REFUSED_PAUSE;
         self.refused_until().insert((candidate.workspace, candidate.endpoint), until);
+    }
+
+    fn loans(&self) -> MutexGuard<'_, BTreeMap<Partition, Loans>> {
+        self.loans.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn refused_until(&self) -> MutexGuard<'_, BTreeMap<(WorkspaceId, EndpointId), Duration>> {

@@ -150,6 +150,13 @@ impl MaintenanceStore for MemoryStore {
         Ok(cut.unwrap_or_default())
     }
 
+    async fn cut_summaries(&self, candidate: &EvictionCandidate) -> Result<HistoryCut> {
+        let mut state = self.lock();
+        let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
+        let cut = endpoint.map(|(endpoint, operation)| endpoint.cut_summaries(operation.policy, operation.now_ms));
+        Ok(cut.unwrap_or_default())
+    }
+
     async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {
         self.lock().memory_reports.insert(partition, report.clone());
         Ok(())

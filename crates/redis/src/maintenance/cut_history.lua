@@ -45,6 +45,9 @@ local before, payloads = footprint_of(endpoint), 0
 local rows
 if args.cuts_failures then
   rows = cut_failures(endpoint.log_failures) + cut_failures(endpoint.drops)
+elseif args.only_summaries then
+  rows = call('LLEN', endpoint.log_summaries)
+  call('UNLINK', endpoint.log_summaries)
 else
   rows = cut_deliveries()
   for _, lane in ipairs(endpoint.lanes) do payloads = payloads + cut_payloads(lane) end

@@ -88,6 +88,8 @@ declare_scripts! {
     CutHistory = "cut_history" {
         /// Whether failures are cut, or deliveries.
         cuts_failures: bool,
+        /// Whether all summaries go, and nothing else.
+        only_summaries: bool,
     } -> OnLanes<HistoryCutReply>;
 
     PutMemoryReport = "put_memory_report" {

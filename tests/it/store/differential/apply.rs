@@ -64,6 +64,7 @@ pub enum Op {
     TakeBack(u64),
     WarnBehind(EvictionCandidate),
     CutHistory(EvictionCandidate, HistoryKind),
+    CutSummaries(EvictionCandidate),
     Heartbeat(String),
     Leave(String),
     Notices(Partition),
@@ -243,6 +244,10 @@ impl Subject {
             Op::WarnBehind(candidate) => format!("is_warned: {}", text(store.warn_behind(candidate).await)),
             Op::CutHistory(candidate, kind) => {
                 let cut = store.cut_history(candidate, *kind).await;
+                text(cut.map(|cut| HistoryCut { freed_bytes: 0, left: kinds_in(cut.left), ..cut }))
+            }
+            Op::CutSummaries(candidate) => {
+                let cut = store.cut_summaries(candidate).await;
                 text(cut.map(|cut| HistoryCut { freed_bytes: 0, left: kinds_in(cut.left), ..cut }))
             }
             Op::Heartbeat(member) => text(store.heartbeat(Some(member)).await),

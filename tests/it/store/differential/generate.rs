@@ -159,7 +159,11 @@ impl Generator {
             let turn = usize::try_from(self.last_number / 3).unwrap();
             let kind = if turn % 3 == 0 { HistoryKind::Failures } else { HistoryKind::Deliveries };
             let endpoint = &observed.with_history[turn % observed.with_history.len()];
-            self.planned.push(Op::CutHistory(endpoint.clone(), kind));
+            if self.profile == Profile::Borrowing && turn % 3 == 1 {
+                self.planned.push(Op::CutSummaries(endpoint.clone()));
+            } else {
+                self.planned.push(Op::CutHistory(endpoint.clone(), kind));
+            }
         }
         // Some restorations are interrupted.
         if let Some(step) = observed.next_step

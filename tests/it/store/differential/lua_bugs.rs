@@ -291,6 +291,7 @@ const BORROWING_BUGS: &[Bug] = &[
     (860, "and (not only_borrowed or exceeds_plain_limits(endpoint, limited))", ""),
     (860, "and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)", ""),
     (860, "args.only_borrowed or is_inactive(endpoint)", "is_inactive(endpoint)"),
+    (860, "elseif args.only_summaries then", "elseif false then"),
     (870, "call('HDEL', borrowers, path)", ""),
     (873, "call('HDEL', endpoint.key, 'borrows')\n  call('HDEL', borrowers", "call('HDEL', borrowers"),
     (860, "if sum_backlog(endpoint.lanes) < events then", "if false then"),

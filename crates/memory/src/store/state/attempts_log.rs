@@ -75,6 +75,11 @@ impl AttemptsLog {
         recent + failures + summaries - self.counts().iter().sum::<u64>()
     }
 
+    /// Deletes the summaries. Returns how many these are.
+    pub fn cut_summaries(&mut self) -> u64 {
+        keep_newest(&mut self.summaries, 0)
+    }
+
     /// Deletes the older half of the older failures. Returns how many these are.
     pub fn cut_failures(&mut self) -> u64 {
         let kept = failures_after_cut(self.older_failures.len() as u64);

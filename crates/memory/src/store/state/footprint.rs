@@ -79,6 +79,14 @@ impl EndpointState {
         }
     }
 
+    pub fn cut_summaries(&mut self, policy: &Policy, now_ms: u64) -> HistoryCut {
+        let rows = self.attempts_log.cut_summaries();
+        if rows > 0 {
+            self.attempts_log.cut_ms = Some(now_ms);
+        }
+        HistoryCut { rows, payloads: 0, freed_bytes: rows * SUMMARY_BYTES, left: self.footprint(policy, now_ms) }
+    }
+
     pub fn cut_history(&mut self, kind: HistoryKind, policy: &Policy, now_ms: u64) -> HistoryCut {
         let before = self.footprint(policy, now_ms);
         let (rows, payloads) = match kind {
