@@ -1,6 +1,6 @@
 //! Fills batches with the events that wait, within a budget of bytes.
 //!
-//! Nothing waits for the budget. When it is short, batches become smaller, down to the head alone, which its permit covers.
+//! Nothing waits for the budget. When it is short, batches become smaller, down to the head alone, which is counted elsewhere.
 //!
 //! A process has at most 64 MiB of batches in flight, and at most 16 MiB for one workspace.
 

@@ -29,6 +29,7 @@ mod commits;
 mod components;
 #[doc(hidden)]
 pub mod egress;
+mod large_events;
 mod maintenance;
 pub mod members;
 mod memory;

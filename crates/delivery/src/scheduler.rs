@@ -44,6 +44,7 @@ use crate::cold_starts::ColdStarts;
 use crate::commits::CommitQueue;
 use crate::components::Components;
 use crate::egress::postponed::PostponedLanes;
+use crate::large_events::{self, LargeEvents};
 use crate::members::Members;
 use crate::memory::Delays;
 use crate::options::Options;
@@ -95,6 +96,8 @@ enum SchedulerEvent {
     },
     /// A worker left its lane.
     Yielded { lane: LaneId, yielded: Yielded },
+    /// Lanes that have waited for memory are ready.
+    Resumed(Vec<LaneId>),
     /// A poll returned.
     Polled(PollResult),
 }
@@ -156,6 +159,7 @@ impl Scheduler {
             draining: AtomicBool::new(false),
             predecessors: Predecessors::default(),
             batches: BatchBudget::default(),
+            large_events: LargeEvents::default(),
         };
         let context = Arc::new(context);
         let permits = Permits::new(options.inflight_max, options.slow_max);
@@ -203,6 +207,7 @@ impl Scheduler {
 
     /// Schedules lanes until `stop`. Attempts in progress may then finish within the grace period.
     pub async fn run(mut self, stop: CancellationToken) {
+        self.resume_large_events();
         let mut poll_at = Instant::now();
         let mut slow_check_at = Instant::now();
         while !stop.is_cancelled() {
@@ -233,6 +238,16 @@ impl Scheduler {
         self.drain().await;
     }
 
+    /// Starts the task that resumes lanes when there is memory for their events.
+    fn resume_large_events(&self) {
+        let context = self.context.clone();
+        let events = self.events.0.clone();
+        self.tasks.spawn(async move {
+            let on_ready = |lanes| drop(events.send(SchedulerEvent::Resumed(lanes)));
+            large_events::run(context, on_ready, events.closed()).await;
+        });
+    }
+
     /// Waits for attempts in progress to end and to be recorded. No new attempt starts.
     async fn drain(mut self) {
         self.context.draining.store(true, Ordering::SeqCst);
@@ -255,7 +270,7 @@ impl Scheduler {
                 SchedulerEvent::PreLeased { leases: pre_leases, .. } => {
                     leases.extend(pre_leases.into_iter().map(|(lease, _)| (lease.lane, lease.token)));
                 }
-                SchedulerEvent::Yielded { .. } | SchedulerEvent::Polled(_) => {}
+                SchedulerEvent::Yielded { .. } | SchedulerEvent::Resumed(_) | SchedulerEvent::Polled(_) => {}
             }
         }
         self.tasks.spawn(claims::give_back(self.context.clone(), leases));
@@ -318,6 +333,11 @@ impl Scheduler {
                     (Yielded::NothingToDo, _) => {}
                     (Yielded::Ready, _) => self.hand_over(pool, lane),
                     (Yielded::Waiting(pool, wait), _) => self.wait(pool, lane, wait),
+                }
+            }
+            SchedulerEvent::Resumed(lanes) => {
+                for lane in lanes {
+                    self.enqueue_now(Pool::Healthy, lane);
                 }
             }
             SchedulerEvent::Polled(result) => self.handle_poll(result),

@@ -15,7 +15,7 @@ use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::StoreError;
-use recadero_core::store::lease::{Commit, Lease, NextStep, Pool};
+use recadero_core::store::lease::{Commit, Lease, NextStep, Pool, ReadAhead};
 use recadero_core::store::records::{Applied, AppliedLimits};
 use recadero_core::webhook::batch::Batch;
 use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
@@ -26,6 +26,7 @@ use crate::commits::CommitQueue;
 use crate::components::Components;
 use crate::egress::Judge;
 use crate::egress::postponed::PostponedLanes;
+use crate::large_events::{self, LargeEvents};
 use crate::members::Members;
 use crate::memory::Delays;
 use crate::per_pool::PerPool;
@@ -37,6 +38,9 @@ const TURN_EVENTS_MAX: u32 = 64;
 
 /// A turn is also over after this time, under the same conditions.
 const TURN_TIME_MAX: Duration = Duration::from_millis(250);
+
+/// The store guesses the size of the events that it reads ahead. If they are larger than this, they are read again later.
+const READ_AHEAD_BYTES_MAX: usize = 64 << 10;
 
 /// What all workers of a deliverer share.
 #[allow(missing_docs, reason = "the names say it")]
@@ -54,6 +58,7 @@ pub struct WorkerContext {
     pub draining: AtomicBool,
     pub predecessors: Predecessors,
     pub batches: BatchBudget,
+    pub large_events: LargeEvents,
     pub delays: Arc<Delays>,
     /// `None` if the process makes no controls.
     pub judge: Option<Arc<Judge>>,
@@ -92,8 +97,22 @@ async fn deliver(
     let turn_started_at = clock.monotonic();
     let mut events = 0;
     loop {
+        if lease.read_ahead.bytes() > READ_AHEAD_BYTES_MAX {
+            lease.read_ahead = ReadAhead::default();
+        }
         let event = &lease.event;
         let skip = event.skip_reason(&lease.config);
+        let large_bytes = if skip.is_none() { large_events::bytes_of(&lease) } else { None };
+        let memory = large_bytes.and_then(|bytes| context.large_events.try_begin(&lease.lane, bytes));
+        if let Some(bytes) = large_bytes
+            && memory.is_none()
+        {
+            if context.draining.load(Ordering::Relaxed) {
+                return give_back(context, &lease).await;
+            }
+            large_events::wait(context, lease, bytes).await;
+            return Yielded::NothingToDo;
+        }
         let timeout = lease.config.timeout_under(&context.policy);
         if skip.is_none() && timeout != context.policy.timeout {
             match context.components.store.renew(&lease, timeout).await {

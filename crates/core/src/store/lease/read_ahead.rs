@@ -28,6 +28,12 @@ impl ReadAhead {
         self.events.len()
     }
 
+    /// The size of their bodies.
+    #[doc(hidden)]
+    pub fn bytes(&self) -> usize {
+        self.events.iter().map(|(_, event)| event.body.len()).sum()
+    }
+
     /// Whether all events have been used.
     #[doc(hidden)]
     pub fn is_used_up(&self) -> bool {
