@@ -36,6 +36,12 @@ pub const BORROW_FACTOR: u64 = 50;
 /// A step of a trim or an eviction may stop after this many events. One step covers all events of an append.
 pub const DROPS_PER_STEP: usize = 300;
 
+/// A backlog may exceed a limit by this part of it, up to these sizes. It is then trimmed to the limit, or begins to borrow.
+/// Dropping single events would read all lanes for each of them, and larger groups would hold up the intake.
+pub const SLACK_PARTS: u64 = 100;
+pub const SLACK_EVENTS_MAX: u64 = 100;
+pub const SLACK_BYTES_MAX: u64 = 256 << 10;
+
 /// The history that no loan displaces, in percent of the memory limit.
 const PROTECTED_PERCENT: u64 = 10;
 
@@ -61,6 +67,11 @@ impl Borrower {
     pub fn bytes_for(&self, memory: u64) -> u64 {
         scale(self.bytes, memory, self.memory).min(memory)
     }
+}
+
+/// The events and the bytes by which a backlog may exceed its limits, from the plain ones.
+pub fn slack(limits: &Limits) -> (u64, u64) {
+    (SLACK_EVENTS_MAX.min(limits.backlog_events / SLACK_PARTS), SLACK_BYTES_MAX.min(limits.backlog_bytes / SLACK_PARTS))
 }
 
 /// The limits of a borrower.

@@ -97,7 +97,10 @@ impl Appender for MemoryStore {
         for (workspace, endpoint) in endpoints {
             let workspace = workspaces.get_mut(workspace);
             if let Some(endpoint) = workspace.and_then(|workspace| workspace.endpoints.get_mut(endpoint)) {
-                enforce_limits(endpoint, &mut operation);
+                if endpoint.exceeds_slack(operation.policy) {
+                    enforce_limits(endpoint, &mut operation);
+                }
+                endpoint.end_empty_generations(&mut operation);
             }
         }
         let mut sent = BTreeSet::new();
@@ -208,7 +211,6 @@ fn enforce_limits(endpoint: &mut EndpointState, operation: &mut Operation<'_>) {
     while can_delete && endpoint.stored_bytes() > limits.backlog_bytes {
         can_delete = endpoint.delete_oldest(operation);
     }
-    endpoint.end_empty_generations(operation);
 }
 
 fn is_due(workspaces: &BTreeMap<WorkspaceId, WorkspaceState>, lane: &LaneId) -> bool {

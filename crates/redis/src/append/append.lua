@@ -10,7 +10,7 @@
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_CONFLICT APPEND_UNMATCHED APPEND_OUTDATED
 --@constants APPEND_WORKSPACE_DELETED COUNT_FORMAT FIRST_ROUTING_VERSION RETENTION_DELETES_PAYLOADS SEEN_SETS
---@constants BORROW_FACTOR
+--@constants BORROW_FACTOR SLACK_PARTS SLACK_EVENTS_MAX SLACK_BYTES_MAX
 --@records place appended_event pre_lease endpoint lane attempt
 --@include states names chunks seen partial_events routing journal numbering visits
 
@@ -319,12 +319,14 @@ end
 
 -- The bounds of the backlogs only ever increase. Where one exceeds a limit, all lanes are counted.
 local function exceeds_limits(endpoint)
-  local exceeds_plain = endpoint.events_bound > policy.backlog_events or endpoint.bytes_bound > policy.backlog_bytes
-  if not exceeds_plain then return false end
+  if endpoint.events_bound <= policy.backlog_events and endpoint.bytes_bound <= policy.backlog_bytes then return false end
+  -- The slack lets events be dropped in groups.
+  local events = endpoint.events_bound - math.min(SLACK_EVENTS_MAX, math.floor(policy.backlog_events / SLACK_PARTS))
+  local bytes = endpoint.bytes_bound - math.min(SLACK_BYTES_MAX, math.floor(policy.backlog_bytes / SLACK_PARTS))
+  if events <= policy.backlog_events and bytes <= policy.backlog_bytes then return false end
   -- The trim lists a borrower.
   if redis.pcall('HEXISTS', endpoint.workspace.partition.borrowers, endpoint_path(endpoint)) ~= 1 then return true end
-  return endpoint.events_bound > BORROW_FACTOR * policy.backlog_events
-    or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes
+  return events > BORROW_FACTOR * policy.backlog_events or bytes > BORROW_FACTOR * policy.backlog_bytes
 end
 
 local to_count, beyond_limits, appends = {}, {}, {}

@@ -1,14 +1,14 @@
 //! Enforces the limits of the endpoints that an append has filled.
 //!
-//! That takes the script `trim`, which needs the keys of all lanes of an endpoint. An endpoint that stands at its limit is
-//! beyond it after each append. The appender therefore remembers it, and sends its `trim` right behind the append, so that
-//! other workspaces wait for no further round trip.
+//! That takes the script `trim`, which needs the keys of all lanes of an endpoint. A backlog has some [`slack`], so few
+//! small appends need it. The appender remembers a full endpoint, and sends its `trim` right behind an append that exceeds the
+//! slack, so that other workspaces wait for no further round trip.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recadero_core::memory_pressure::borrowing::DROPS_PER_STEP;
+use recadero_core::memory_pressure::borrowing::{DROPS_PER_STEP, slack};
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::{Append, Appended};
 use recadero_core::store::dropped_events::DroppedEvents;
@@ -48,8 +48,16 @@ impl RedisAppender {
         if full.is_empty() {
             return Vec::new();
         }
-        let lanes = events.iter().flat_map(|event| &event.lanes);
-        let paths: BTreeSet<Path> = lanes.map(|lane| (lane.workspace.clone(), lane.endpoint.clone())).collect();
+        let mut added = BTreeMap::<Path, (u64, u64)>::new();
+        for event in events {
+            for lane in &event.lanes {
+                let (count, bytes) = added.entry((lane.workspace.clone(), lane.endpoint.clone())).or_default();
+                *count += 1;
+                *bytes += event.body.len() as u64;
+            }
+        }
+        let (slack_events, slack_bytes) = slack(&self.store.policy.limits);
+        added.retain(|_, (count, bytes)| *count > slack_events || *bytes > slack_bytes);
         let now = self.store.clock.monotonic();
         let trim = |path: Path| {
             let (generations, _) = full.get(&path).filter(|(_, full_at)| now < *full_at + FULL_FOR)?;
@@ -58,7 +66,7 @@ impl RedisAppender {
             let call = self.store.all_lanes_call(&path.0, &path.1, generations, &trim);
             Some((path, call))
         };
-        paths.into_iter().filter_map(trim).collect()
+        added.into_keys().filter_map(trim).collect()
     }
 
     /// Takes in the replies to the expected trims, and trims the other endpoints that are beyond their limits. The events are

@@ -7,7 +7,7 @@ use recadero_core::attempts::quota::TOKEN_FAILURE_INTERVAL_MS;
 use recadero_core::clock::{HOUR_MS, millis};
 use recadero_core::leases::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_MS};
 use recadero_core::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
-use recadero_core::memory_pressure::borrowing::BORROW_FACTOR;
+use recadero_core::memory_pressure::borrowing::{BORROW_FACTOR, SLACK_BYTES_MAX, SLACK_EVENTS_MAX, SLACK_PARTS};
 use recadero_core::memory_pressure::history::ROWS_FLOOR;
 use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
 use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
@@ -156,6 +156,9 @@ fn rules() -> Vec<(&'static str, String)> {
         ("AUDIT_READS_MAX", AUDIT_READS_MAX.to_string()),
         ("BEHIND_AFTER_US", BEHIND_AFTER_US.to_string()),
         ("BEHIND_ROWS", BEHIND_ROWS.to_string()),
+        ("SLACK_PARTS", SLACK_PARTS.to_string()),
+        ("SLACK_EVENTS_MAX", SLACK_EVENTS_MAX.to_string()),
+        ("SLACK_BYTES_MAX", SLACK_BYTES_MAX.to_string()),
         ("BORROW_FACTOR", BORROW_FACTOR.to_string()),
         ("BEHIND_WARNING_KIND", lua_string(BEHIND_WARNING_KIND)),
         ("FILLING_WARNING_PREFIX", lua_string(FILLING_WARNING_PREFIX)),

@@ -15,6 +15,7 @@ promises! {
     only_what_is_needed_and_beyond_the_plain_limits_is_taken_back,
     the_age_limit_stays_and_the_dropped_list_and_restores_have_the_larger_size,
     a_restore_into_an_empty_lane_can_make_a_borrower,
+    a_full_backlog_drops_in_groups_of_a_hundredth,
     evicted_events_do_not_count_as_progress,
     a_forecast_knows_that_a_full_backlog_drops_events,
 }
@@ -125,4 +126,15 @@ async fn a_forecast_knows_that_a_full_backlog_drops_events(open: &Open) {
     assert_eq!((full.is_full, outlook.delay_ms, outlook.catch_up_ms), (true, 20_000, None));
     fixture.advance(10 * SECOND);
     assert!(!progress().await.is_full);
+}
+
+async fn a_full_backlog_drops_in_groups_of_a_hundredth(open: &Open) {
+    for policy in [policy(200, 1 << 20), policy(1_000, 200 * BYTES)] {
+        let fixture = with_events(open, Policy { backlog_borrow: false, ..policy }, 100..300).await;
+        for (id, waiting) in [("300", 201), ("301", 202), ("302", 200), ("303", 201)] {
+            fixture.publish(&[id]).await;
+            assert_eq!(fixture.endpoint("ep_a").await.backlog_events, waiting);
+        }
+        assert_eq!(fixture.deliver_all().await[0], "103");
+    }
 }

@@ -35,8 +35,9 @@ const BUGS: &[Bug] = &[
     (61, "and endpoint.generations <= 1 and", "and"),
     (61, "if permits_left == 0 or not may_pre_lease(endpoint) then", "if permits_left == 0 then"),
     (61, "string.byte(args.wants_configs, target.number) ~= 1 or", ""),
-    (61, "endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
-    (61, "endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
+    (61, "endpoint.events_bound <= policy.backlog_events", "endpoint.events_bound <= policy.backlog_events + 1"),
+    (61, "math.floor(policy.backlog_bytes / SLACK_PARTS)", "0"),
+    (61, "endpoint.bytes_bound <= policy.backlog_bytes", "endpoint.bytes_bound <= policy.backlog_bytes + 20"),
     // dropped
     (
         61,
@@ -295,7 +296,7 @@ const BORROWING_BUGS: &[Bug] = &[
     (870, "call('HDEL', borrowers, path)", ""),
     (873, "call('HDEL', endpoint.key, 'borrows')\n  call('HDEL', borrowers", "call('HDEL', borrowers"),
     (860, "if sum_backlog(endpoint.lanes) < events then", "if false then"),
-    (861, "or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes", ""),
+    (861, "or bytes > BORROW_FACTOR * policy.backlog_bytes", ""),
 ];
 
 /// Bugs that only postponed lanes show.

@@ -1,6 +1,6 @@
 //! The limits of an endpoint that may [borrow](recadero_core::memory_pressure::borrowing) memory.
 
-use recadero_core::memory_pressure::borrowing::{Borrower, borrowed_bytes, enlarged};
+use recadero_core::memory_pressure::borrowing::{Borrower, borrowed_bytes, enlarged, slack};
 use recadero_core::memory_pressure::relief::scale;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::{Limits, Policy};
@@ -15,6 +15,14 @@ impl EndpointState {
     /// The limits that appends and restores enforce.
     pub fn limits(&self, policy: &Policy) -> Limits {
         if self.may_borrow(policy) { enlarged(&policy.limits) } else { policy.limits.clone() }
+    }
+
+    /// Whether an append has to enforce the limits, or to begin a loan.
+    pub fn exceeds_slack(&self, policy: &Policy) -> bool {
+        let limits = if self.borrows { enlarged(&policy.limits) } else { policy.limits.clone() };
+        let (events, bytes) = slack(&policy.limits);
+        self.backlog_events.saturating_sub(events) > limits.backlog_events
+            || self.stored_bytes().saturating_sub(bytes) > limits.backlog_bytes
     }
 
     pub fn borrow_if_needed(&mut self, policy: &Policy) {
