@@ -199,7 +199,8 @@ pub async fn delete(
 /// With `after`, the named event and all earlier ones leave the lanes, the dropped list and the sequence, without a
 /// notice. The later events keep their numbers. If a resent copy of the named event waits, the id means the original,
 /// and the copy is still sent. If the original can no longer be found, the response is 409: name another event. A
-/// request that fails midway can be repeated.
+/// request that fails midway can be repeated. A very long backlog takes several requests: each gets 503 `timed_out`,
+/// and the next one continues.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/enable",

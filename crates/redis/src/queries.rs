@@ -350,7 +350,7 @@ impl QueryStore for RedisStore {
         event: &EventId,
         scope: Scope,
     ) -> Result<Lookup> {
-        Ok(self.locate(workspace, endpoint, event, false, scope).await?.0)
+        Ok(self.locate(workspace, endpoint, event, false, scope, &mut 0).await?.0)
     }
 
     async fn waiting_of_contact(
@@ -394,7 +394,7 @@ impl QueryStore for RedisStore {
         event: &EventId,
         time_max: Duration,
     ) -> Result<Lookup<u64>> {
-        let seq = match self.locate(workspace, endpoint, event, true, Scope::Within(time_max)).await? {
+        let seq = match self.locate_for_handover(workspace, endpoint, event, time_max).await? {
             (Lookup::Unfinished(progress), _) => return Ok(Lookup::Unfinished(progress)),
             (Lookup::Absent, _) => None,
             (Lookup::Found(located), _) if located.place.is_none() => None,

@@ -335,3 +335,19 @@ async fn a_step_ends_early_among_events_that_are_larger_than_their_average() {
     let step = fixture.store.erase_contact(&w, &a, ContactHash(1), 0, ErasurePosition::default()).await.unwrap();
     assert!((1..=32).contains(&step.erased.waiting_events), "{step:?}");
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_search_of_a_handover_continues_where_the_last_one_has_stopped() {
+    let fixture = long_backlog().await;
+    let mut reads = Vec::new();
+    for _ in 0..2 {
+        fixture.server().cli(&["CONFIG", "RESETSTAT"]).await;
+        assert_eq!(fixture.store.waiting_seq(&ws("w"), &ep("ep_a"), &ev("e6690")).await.unwrap(), Some(6_690));
+        let stats = fixture.server().info("commandstats").await;
+        let calls = stats.split_once("cmdstat_lrange:calls=").unwrap().1.split_once(',').unwrap().0;
+        reads.push(calls.parse::<u64>().unwrap());
+    }
+    assert!(3 * reads[1] < reads[0], "{reads:?}");
+    assert_eq!(fixture.store.waiting_seq(&ws("w"), &ep("ep_a"), &ev("e900")).await.unwrap(), Some(900));
+}

@@ -14,7 +14,6 @@ use recadero_core::store::restore::{Restored, count_restorable, restore};
 use recadero_core::store::scans::{Discard, Enabling, Lookup};
 
 use super::Backlog;
-use crate::history::lookup::unfinished;
 use crate::request::conditional::IfMatch;
 use crate::serve::admit::{begin_scan, scan_time_left};
 use crate::{Code, Problem, ProblemReason, Service, audit};
@@ -127,7 +126,11 @@ impl Service {
         self.limit_change_rate(workspace)?;
         let last_seq = match self.store.waiting_seq_within(workspace, endpoint, after, begin_scan()).await? {
             Lookup::Found(seq) => seq,
-            Lookup::Unfinished(progress) => return Err(unfinished(progress)),
+            Lookup::Unfinished(progress) => {
+                let detail =
+                    format!("{} waiting events are left to search; repeat the request to continue", progress.left);
+                return Err(Problem::new(Code::TimedOut, detail).retry_after(Duration::from_secs(1)));
+            }
             Lookup::Absent => {
                 let detail = format!(
                     "the event {after} does not wait for this endpoint, so nothing was changed; try again if it is still \

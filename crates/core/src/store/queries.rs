@@ -276,7 +276,8 @@ pub trait QueryStore: Send + Sync {
         Err(StoreError::Refused("this store cannot find the number of an event".to_owned()))
     }
 
-    /// Like [`Self::waiting_seq`], but it searches only for this long. The default searches everything.
+    /// Like [`Self::waiting_seq`], but it searches only for this long, and the next call continues.
+    /// The default searches everything.
     #[doc(hidden)]
     async fn waiting_seq_within(
         &self,

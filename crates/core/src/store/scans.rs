@@ -4,7 +4,7 @@
 //!
 //! - Looking up an event gets 503 `timed_out` and never 404. If the log knows the event, it is returned with
 //!   `incomplete`.
-//! - Enabling with `after` gets 503 `timed_out`, and changes nothing.
+//! - Enabling with `after` gets 503 `timed_out`. The same request continues where that one has stopped.
 //! - An erasure gets 202 with a cursor. A discard gets 202, and continues.
 //!
 //! With an archive, a lookup needs a scan only if the archive lacks a period in which waiting events arrived. Enabling

@@ -5,6 +5,7 @@ use std::time::Duration;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
+use recadero_core::store::ephemeral::{EphemeralKey, EphemeralStore};
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::scans::{CONTACT_EVENTS_MAX, Lookup, Matches, Progress, Scope};
 use tokio::time::Instant;
@@ -18,8 +19,31 @@ use crate::scans::Scan;
 /// The number of events that one step of a search examines.
 const EVENTS_PER_STEP: usize = 2_000;
 
+/// How long the position of a handover's search is kept for its next request.
+const POSITION_KEPT_FOR: Duration = Duration::from_secs(10 * 60);
+
 impl RedisStore {
-    /// Looks an event up. Also returns its number, if it is found.
+    /// Looks up the event that a handover names, from where the last search for it has stopped.
+    ///
+    /// Rejected: searching from the newest event. If an id was used twice, the events in between would be removed undelivered.
+    pub(super) async fn locate_for_handover(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+        time_max: Duration,
+    ) -> Result<(Lookup, Option<u64>)> {
+        let key = EphemeralKey::of(&["handover", workspace.as_str(), endpoint.as_str(), event.as_str()]);
+        // The position only saves time, so a failure to read or write it is ignored.
+        let mut from: u64 = self.get(&key).await.ok().flatten().and_then(|text| text.parse().ok()).unwrap_or(0);
+        let located = self.locate(workspace, endpoint, event, true, Scope::Within(time_max), &mut from).await;
+        if from > 0 {
+            let _ = self.put(&key, &from.to_string(), POSITION_KEPT_FOR).await;
+        }
+        located
+    }
+
+    /// Looks an event up. Also returns its number, if it is found. A scan begins at the number `from`, and advances it.
     pub(super) async fn locate(
         &self,
         workspace: &WorkspaceId,
@@ -27,6 +51,7 @@ impl RedisStore {
         event: &EventId,
         finds_erased: bool,
         scope: Scope,
+        from: &mut u64,
     ) -> Result<(Lookup, Option<u64>)> {
         let started = Instant::now();
         let (seq, time_max) = match scope {
@@ -37,8 +62,12 @@ impl RedisStore {
         let mut reply = self.run_locate(workspace, endpoint, &locate).await?;
         if !reply.rests.is_empty() {
             let LocatedReply { mut rests, mut searched, .. } = reply;
+            for rest in &mut rests {
+                rest.from = rest.from.max(*from);
+            }
             // The lane that is furthest behind goes next, so the oldest event with the id is found.
             while let Some(next) = (0..rests.len()).min_by_key(|index| rests[*index].from) {
+                *from = rests[next].from;
                 if locate.seq.is_none() && started.elapsed() >= time_max {
                     let left = rests.iter().map(|rest| rest.events).sum();
                     return Ok((Lookup::Unfinished(Progress { searched, left }), None));
