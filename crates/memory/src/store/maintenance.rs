@@ -199,6 +199,11 @@ fn expire(endpoint: &mut EndpointState, retention: Retention, operation: &mut Op
     endpoint.warn_of_expiring_drops(operation);
     let log_age_ms = millis(retention.log_age(policy.limits.log_age));
     endpoint.attempts_log.expire(now_ms, log_age_ms);
+    for lane in endpoint.lanes.values_mut() {
+        while lane.kept_payloads.values().next().is_some_and(|it| it.at_ms.saturating_add(log_age_ms) <= now_ms) {
+            lane.kept_payloads.pop_first();
+        }
+    }
     while endpoint.drops.front().is_some_and(|drop| drop.event.at_ms.saturating_add(log_age_ms) <= now_ms) {
         endpoint.drops.pop_front();
     }

@@ -38,12 +38,7 @@ end
 
 -- Deletes the payloads of a lane's delivered and skipped events.
 local function delete_payloads(lane)
-  if not is_complete(lane) then return end
-  delete_oldest(lane.endpoint, lane.kept, call('LLEN', lane.kept) / 2)
-  if lane.kept_events > 0 then
-    delete_oldest(lane.endpoint, lane.queue, lane.kept_events)
-    lane.kept_events, lane.changed = 0, true
-  end
+  if is_complete(lane) then keep_newest_payloads(lane, call('LLEN', lane.kept) / 2, 0) end
 end
 
 -- Deletes the elements at the beginning of a list that have expired. `time_of` returns their time. An element that has not
@@ -64,6 +59,23 @@ local function delete_expired(endpoint, list, time_of)
   return count
 end
 
+-- Payloads have the age limit of the log. Their age counts from the event's arrival, so none outlasts its row.
+local function delete_expired_payloads(lane)
+  local endpoint, aside = lane.endpoint, call('LLEN', lane.kept) / 2
+  if aside + lane.kept_events == 0 or not is_complete(lane) then return end
+  local log_age_ms = endpoint.workspace.log_age_ms
+  local left = math.min(aside + lane.kept_events, policy.log_payloads)
+  while left > 0 do
+    local expires_ms = read_metadata((kept_metadata(lane, left - 1))).at_ms + log_age_ms
+    if expires_ms > now then
+      plan(endpoint, expires_ms + log_age_ms * ROWS_OVERDUE_PART)
+      break
+    end
+    left = left - 1
+  end
+  keep_newest_payloads(lane, aside, left)
+end
+
 local function recent_row_ms(row) return tonumber(string.match(row, ROW_ENDED_MS)) end
 local function drop_ms(drop) return tonumber(string.match(drop, DROP_DROPPED_MS)) end
 
@@ -76,6 +88,7 @@ local function delete_expired_rows(endpoint)
   delete_expired(endpoint, endpoint.log_failures, row_ended_ms)
   delete_expired(endpoint, endpoint.log_summaries, row_ended_ms)
   delete_expired(endpoint, endpoint.drops, drop_ms)
+  for _, lane in ipairs(endpoint.lanes) do delete_expired_payloads(lane) end
   local last_attempt = call('HGET', endpoint.key, 'last_attempt')
   if last_attempt and row_ended_ms(last_attempt) + log_age_ms <= now then
     call('HDEL', endpoint.key, 'last_attempt')

@@ -15,9 +15,12 @@ use recadero_core::memory_pressure::report::{Footprint, MemoryReport};
 use recadero_core::settings::policy::Policy;
 
 use crate::store::backends::Open;
-use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, contact, ep, ev, failed, lane, partition_of, ws};
+use crate::store::store_fixture::{
+    HOUR, SECOND, StoreFixture, contact, due_round, ep, ev, failed, lane, partition_of, ws,
+};
 
 promises! {
+    payloads_expire_with_the_log,
     cuts_take_the_oldest_deliveries_first_and_failures_only_on_request,
     cuts_of_history_leave_waiting_and_dropped_events,
     the_log_says_from_when_it_is_complete_and_when_it_was_cut,
@@ -201,4 +204,20 @@ async fn the_report_of_a_partition_is_read_with_its_node(open: &Open) {
         (partition, if partition == partition_of("w") { report.clone() } else { MemoryReport::default() })
     });
     assert_eq!(reports, expected);
+}
+
+async fn payloads_expire_with_the_log(open: &Open) {
+    let fixture = StoreFixture::open_with(open, Policy::default()).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    let step = fixture.policy.limits.log_age.mul_f64(0.6);
+    for ids in [&["1", "2"][..], &["3"], &[]] {
+        for id in ids {
+            fixture.publish(&[id]).await;
+        }
+        fixture.deliver_all().await;
+        fixture.advance(step);
+        due_round(&*fixture.store, partition_of("w")).await;
+        let kept = fixture.store.kept_payloads(&ws("w"), &ep("ep_a"), 10).await.expect("payloads");
+        assert_eq!(Vec::from_iter(kept.iter().rev().map(|event| event.id.as_str())), ids);
+    }
 }

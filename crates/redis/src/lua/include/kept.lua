@@ -25,6 +25,16 @@ local function kept_metadata(lane, age, with_body)
   return call('LINDEX', list, 2 * index), with_body and call('LINDEX', list, 2 * index + 1)
 end
 
+-- Deletes the oldest payloads of a complete lane beyond `count`. The list `kept` has `aside` of them.
+local function keep_newest_payloads(lane, aside, count)
+  local surplus = aside + lane.kept_events - count
+  if surplus > 0 and aside > 0 then delete_oldest(lane.endpoint, lane.kept, math.min(surplus, aside)) end
+  if surplus > aside then
+    delete_oldest(lane.endpoint, lane.queue, surplus - aside)
+    lane.kept_events, lane.changed = count, true
+  end
+end
+
 -- Finds the kept payload of an event. If there are several, returns the one with the highest number. Returns its metadata
 -- and body, or nil.
 local function find_kept(endpoint, id)
