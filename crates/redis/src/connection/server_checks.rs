@@ -165,8 +165,10 @@ impl ServerInfo {
     }
 
     /// The memory in use and its limit, in bytes. The limit is 0 if there is none.
+    ///
+    /// Redis and Valkey do not count the buffers for replicas and the AOF towards `maxmemory`. Evictions would only grow them.
     pub fn memory_usage(&self) -> (u64, u64) {
-        (self.number("used_memory"), self.number("maxmemory"))
+        (self.number("used_memory").saturating_sub(self.number("mem_not_counted_for_evict")), self.number("maxmemory"))
     }
 
     pub fn field(&self, name: &str) -> Option<&str> {
