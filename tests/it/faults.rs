@@ -19,6 +19,7 @@
 
 mod behind;
 mod borrowing;
+mod bounds;
 mod broker;
 mod clock;
 mod cluster;

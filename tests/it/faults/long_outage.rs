@@ -75,7 +75,7 @@ fn body() -> String {
     format!("{}\"}}", &format!("{fields},\"text\":\"{text}")[..EVENT_BYTES - 2])
 }
 
-fn peak_mib(process: &Process) -> u64 {
+pub fn peak_mib(process: &Process) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", process.pid())).unwrap();
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
     peak.split_whitespace().next().unwrap().parse::<u64>().unwrap() >> 10
