@@ -165,3 +165,24 @@ async fn endpoints_that_share_their_bodies_lose_only_what_the_shortage_needs() {
     assert!(kept.iter().all(|events| (420..600).contains(events)), "{kept:?}");
     report(&[("events", 600.into()), ("kept", kept[0].into())]);
 }
+
+/// `RECADERO_TEST_OLD` names the binary of an earlier release that can borrow.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_borrowed_backlog_stays_whole_across_an_upgrade() {
+    let (servers, receiver) = (Servers::start(64 * MIB).await, Receiver::ok().await);
+    let installation = borrowing(&servers, "10");
+    let mut old = match std::env::var_os("RECADERO_TEST_OLD") {
+        Some(program) => Process::serve_with_program(std::path::Path::new(&program), &installation.variables()).await,
+        None => installation.serve().await,
+    };
+    let path = create_disabled(&old, 0, &receiver).await;
+    assert_eq!(backlog_after(&servers, &old, 0..300).await, 300);
+    let new = installation.clone().with("RECADERO_BACKLOG_BORROW", "false").serve().await;
+    until("both see the loan", TIMEOUT, async || borrowed(&old).await > 0.0 && borrowed(&new).await > 0.0).await;
+    old.term(TIMEOUT).await;
+    assert_eq!(backlog_after(&servers, &new, 300..310).await, 310);
+    call(&new, "POST", &format!("{path}/enable")).await;
+    assert_eq!(received(&receiver, 0, 309).await, Vec::from_iter(0..310));
+    report(&[("events", 310.into()), ("lost", 0.into())]);
+}
