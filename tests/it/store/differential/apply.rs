@@ -387,9 +387,14 @@ impl Subject {
                 let id = &endpoint.id;
                 let attempts = store.attempts(workspace, id, None, ALL).await.expect("attempts");
                 let overdue = attempts.iter().filter(|attempt| is_overdue(attempt.at_ms)).count();
-                let payloads = text(store.kept_payloads(workspace, id, 4).await);
+                // A payload that has expired may stay until the visit for its row.
+                let log_age = self.fixture.policy.limits.log_age;
+                let record = store.workspace(workspace).await.expect("workspace");
+                let log_age = record.map_or(log_age, |it| it.retention.log_age(log_age));
+                let mut payloads = store.kept_payloads(workspace, id, ALL).await.expect("payloads");
+                payloads.retain(|it| Duration::from_millis(self.now_ms().saturating_sub(it.at_ms)) < log_age);
                 found += &format!(
-                    "\n{id} {overdue} {payloads} {}",
+                    "\n{id} {overdue} {payloads:?} {}",
                     text(store.dropped(workspace, id, Seek::First, ALL).await)
                 );
             }
