@@ -11,7 +11,8 @@ const { until } = require("./rig/process");
 const { Receiver } = require("./rig/receiver");
 const { Service } = require("./rig/service");
 
-const LIMIT = 200;
+// A limit below 100 is exact.
+const LIMIT = 98;
 const LOST = 5;
 
 const WORDS = {
