@@ -639,8 +639,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::LoanDisplacesLogs,
         file: "crates/delivery/src/memory/cutter.rs",
-        correct: "loans.is_some()",
-        wrong: "false",
+        correct: "self.lender.lent(&node).await",
+        wrong: "Result::<u64>::Ok(0)",
     },
     Patch {
         bug: Bug::DamageStopsMaintenance,

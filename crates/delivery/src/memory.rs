@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::memory_pressure::borrowing::{repayment, without_loans};
+use recadero_core::memory_pressure::borrowing::{can_pay, repayment, without_loans};
 use recadero_core::memory_pressure::forecast::{FORECAST_MAX, Forecast};
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::relief::{BehindRule, Evictions, Holder, Relief, lower_largest, scale};
@@ -199,9 +199,9 @@ impl Memory {
         let rule = self.behind_rule(&nodes);
         let mut usages = Vec::new();
         for node in &nodes {
-            let Ok(loans) = self.lender.paying_loans(node).await else { continue };
-            usages.push(without_loans(node.usage, loans.unwrap_or(0)));
-            if loans.is_some() {
+            let Ok(lent) = self.lender.lent(node).await else { continue };
+            usages.push(without_loans(node.usage, lent));
+            if can_pay(node.usage, lent) {
                 self.repay(node).await;
                 continue;
             }

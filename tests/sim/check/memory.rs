@@ -66,11 +66,12 @@ impl Model {
     }
 
     fn is_short_without_deliveries(&self) -> bool {
-        self.exceeds(self.memory.used - self.unprotected_history(), PRESSURE_PERCENT)
+        // Between two measurements, deliverers count new payloads with half of their size.
+        self.exceeds(self.memory.used - self.unprotected_history(2 * PROTECTED_PERCENT), PRESSURE_PERCENT)
     }
 
-    fn unprotected_history(&self) -> u64 {
-        let percent = if self.memory.borrowers.is_empty() { 0 } else { PROTECTED_PERCENT };
+    fn unprotected_history(&self, percent: u64) -> u64 {
+        let percent = if self.memory.borrowers.is_empty() { 0 } else { percent };
         self.memory.spare_deliveries.saturating_sub(self.settings.memory_max.unwrap_or(0) / 100 * percent)
     }
 
@@ -156,7 +157,7 @@ impl Model {
 
     pub fn check_memory_at_end(&mut self) {
         let MemoryModel { used, spare_deliveries, .. } = self.memory;
-        if self.exceeds(used, HISTORY_PERCENT) && self.unprotected_history() > 0 {
+        if self.exceeds(used, HISTORY_PERCENT) && self.unprotected_history(PROTECTED_PERCENT) > 0 {
             self.violation(
                 Invariant::Memory,
                 format!("{spare_deliveries} of {used} bytes are history that can be cut"),

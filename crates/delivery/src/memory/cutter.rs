@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recadero_core::memory_pressure::borrowing::protected_history;
+use recadero_core::memory_pressure::borrowing::{can_pay, protected_history, without_loans};
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::relief::{Relief, share};
 use recadero_core::memory_pressure::report::{Footprint, NodeMemory};
-use recadero_core::memory_pressure::{history_to_free, usage_permille};
+use recadero_core::memory_pressure::{bytes_to_free, history_to_free, usage_permille};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::{Result, StoreError};
 use tokio::sync::Notify;
@@ -85,11 +85,16 @@ impl Cutter {
         if history_to_free((used, max)) > 0 {
             for node in store.memory_reports().await? {
                 // A node that is unavailable cannot be cut either.
-                let Ok(loans) = self.lender.paying_loans(&node).await else { continue };
-                if loans.is_some() {
+                let Ok(lent) = self.lender.lent(&node).await else { continue };
+                if can_pay(node.usage, lent) {
                     self.cut_beside_loans(&node).await;
                 } else {
-                    let bytes = Relief::of(&node).deliveries;
+                    // Beside loans, history pays only what they cannot.
+                    let bytes = if lent > 0 {
+                        bytes_to_free(without_loans(node.usage, lent))
+                    } else {
+                        Relief::of(&node).deliveries
+                    };
                     urgency = urgency.max(self.cut(&node, HistoryKind::Deliveries, bytes).await);
                 }
                 if self.lender.take_back_urgent(&node).await {
@@ -162,7 +167,9 @@ impl Cutter {
                 let left = match cut {
                     Ok(cut) => {
                         freed += cut.freed_bytes;
-                        telemetry.emit(&TelemetryEvent::HistoryCut { rows: cut.rows, payloads: cut.payloads });
+                        if cut.rows + cut.payloads > 0 {
+                            telemetry.emit(&TelemetryEvent::HistoryCut { rows: cut.rows, payloads: cut.payloads });
+                        }
                         cut.left
                     }
                     Err(error) => {

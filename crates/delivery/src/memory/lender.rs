@@ -33,6 +33,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 const PAYING_FOR: Duration = Duration::from_secs(4);
 const NOT_PAYING_FOR: Duration = Duration::from_millis(200);
 
+/// Growth by this part of the limit is a burst.
+const BURST_PARTS: u64 = 100;
+
 /// The loans of a node, as last measured.
 #[derive(Clone, Copy)]
 struct Loans {
@@ -41,6 +44,17 @@ struct Loans {
     usage: (u64, u64),
     /// From when its age counts, in monotonic time.
     fresh_until: Duration,
+}
+
+impl Loans {
+    /// History is cut if loans cannot pay, so a measurement must not miss what a burst has borrowed since.
+    fn is_valid(self, (used, max): (u64, u64), now: Duration) -> bool {
+        if can_pay((used, max), self.memory) {
+            return now < self.fresh_until + PAYING_FOR;
+        }
+        let has_changed = can_pay(self.usage, self.memory) || used > self.usage.0 + max / BURST_PARTS;
+        !has_changed && now < self.fresh_until + NOT_PAYING_FOR
+    }
 }
 
 /// What a node has lent after a look.
@@ -100,16 +114,14 @@ impl Lender {
         Ok(borrowers)
     }
 
-    /// The memory that a node has lent, if that can pay for its shortage.
-    pub async fn paying_loans(&self, node: &NodeMemory) -> Result<Option<u64>> {
+    /// The memory that a node has lent.
+    pub async fn lent(&self, node: &NodeMemory) -> Result<u64> {
         let now = self.components.clock.monotonic();
         let last = self.loans().get(&node.first_partition()).copied();
-        let lent = match last {
-            Some(last) if now < last.fresh_until + NOT_PAYING_FOR => last.memory,
-            Some(last) if now < last.fresh_until + PAYING_FOR && can_pay(node.usage, last.memory) => last.memory,
-            _ => self.borrowers(node).await?.iter().map(|it| it.memory).sum(),
-        };
-        Ok(can_pay(node.usage, lent).then_some(lent))
+        match last {
+            Some(last) if last.is_valid(node.usage, now) => Ok(last.memory),
+            _ => Ok(self.borrowers(node).await?.iter().map(|it| it.memory).sum()),
+        }
     }
 
     /// The recent usage of the node that is fullest without its loans. `None` if no loan is known.
