@@ -204,8 +204,8 @@ impl Subject {
             }
             Op::Postpone(leases, how) => format!("postponed {}", text(store.postpone(leases, *how).await)),
             Op::GiveBack(lane, token) => text(store.give_back(lane, *token).await),
-            Op::MaintainDue(partition, workspaces, row_age) => {
-                self.maintain_due(*partition, workspaces, *row_age).await
+            Op::MaintainDue(partition, workspaces, log_age) => {
+                self.maintain_due(*partition, workspaces, *log_age).await
             }
             Op::Maintain(partition) => {
                 let mut round: MaintenanceStep = maintenance_round(store, *partition).await;
@@ -371,7 +371,7 @@ impl Subject {
     }
 
     /// The memory store visits all endpoints, so this shows what Redis has failed to plan.
-    async fn maintain_due(&self, partition: Partition, workspaces: &[WorkspaceId], row_age: Duration) -> String {
+    async fn maintain_due(&self, partition: Partition, workspaces: &[WorkspaceId], log_age: Duration) -> String {
         let store = self.store();
         self.fixture.clock.advance(Duration::from_millis(1));
         let MaintenanceStep {
@@ -381,14 +381,13 @@ impl Subject {
         let stats = text(store.partition_stats(&[partition]).await);
         let mut found =
             format!("{dropped:?} {expiring_certificates:?} {oldest_ms} {oldest_enabled_ms} {paced_endpoints} {stats}");
-        let is_overdue = |at_ms: u64| Duration::from_millis(self.now_ms() - at_ms) > row_age;
+        let is_overdue = |at_ms: u64| Duration::from_millis(self.now_ms() - at_ms) > log_age.mul_f64(1.01);
         for workspace in workspaces {
             for endpoint in store.endpoints(workspace).await.expect("endpoints") {
                 let id = &endpoint.id;
                 let attempts = store.attempts(workspace, id, None, ALL).await.expect("attempts");
                 let overdue = attempts.iter().filter(|attempt| is_overdue(attempt.at_ms)).count();
                 // A payload that has expired may stay until the visit for its row.
-                let log_age = self.fixture.policy.limits.log_age;
                 let record = store.workspace(workspace).await.expect("workspace");
                 let log_age = record.map_or(log_age, |it| it.retention.log_age(log_age));
                 let mut payloads = store.kept_payloads(workspace, id, ALL).await.expect("payloads");

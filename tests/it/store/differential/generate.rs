@@ -277,7 +277,7 @@ impl Generator {
                 // That leaves the length of logs to this.
                 self.planned.push(Op::Maintain(partition));
                 let workspaces = self.workspaces.iter().filter(|it| Partition::of(it, PARTITIONS) == partition);
-                Op::MaintainDue(partition, workspaces.cloned().collect(), self.policy.limits.log_age.mul_f64(1.01))
+                Op::MaintainDue(partition, workspaces.cloned().collect(), self.policy.limits.log_age)
             }
             800..815 => Op::Maintain(partition),
             815..825 => Op::Notices(partition),
