@@ -22,6 +22,7 @@ pub mod bucket;
 pub mod ca;
 pub mod cluster;
 pub mod guard;
+pub mod haproxy;
 pub mod nginx;
 pub mod node;
 pub mod ports;

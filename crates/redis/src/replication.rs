@@ -24,19 +24,21 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
+use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::observe::telemetry::{DurabilityGap, Telemetry, TelemetryEvent};
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, RedisResult, Value};
 use tokio::time::{Instant, sleep_until};
 
-use self::replicas::{GRACE, Replicas, Status};
+use self::replicas::{GRACE, Replicas, Status, WATCHED_GRACE};
 use crate::connection::server_checks::ServerInfo;
 use crate::connection::{Connection, Connector, Primary, Witnesses, is_command_unavailable, store_error};
-use crate::reply::number;
+use crate::reply::{array, number};
 
 /// Time limit of one `WAIT`. Then the state of the primary is checked, and it waits again.
 const WAIT_STEP: Duration = Duration::from_millis(250);
 /// Time limit for confirming a write: the grace period, and the time to notice a delay and to ask the witnesses.
+/// During a longer grace period, writes fail and are repeated.
 const CONFIRM_MAX: Duration = GRACE.saturating_add(Duration::from_secs(3));
 /// How long it can be relied on that the primaries had no replicas.
 const ALONE_FOR: Duration = Duration::from_secs(3);
@@ -160,6 +162,13 @@ impl Replication {
         if confirmed.is_some() {
             self.set_refused(None);
         }
+        let now = self.started_at.elapsed();
+        if !connector.has_failovers()
+            && self.with_replicas_of(primary, &status, |replicas| replicas.looks_for_sentinels(now))
+            && count_sentinels(&mut connection.clone()).await?.is_some_and(|count| count > 0)
+        {
+            self.with_replicas_of(primary, &status, Replicas::set_watched);
+        }
         Ok(match self.assess(connector, primary, &status, confirmed).await {
             Ok(true) => Progress::Confirmed,
             Ok(false) => Progress::Pending(format!("a replica of {} has not confirmed the write", primary.address)),
@@ -190,7 +199,7 @@ impl Replication {
             Err(witnesses) => witnesses,
         };
         let listed = connector.confirm_primary(primary, witnesses).await?;
-        let are_enough = self.with_replicas(primary, |replicas| {
+        let are_enough = self.with_replicas_of(primary, status, |replicas| {
             replicas.witnessed(status, listed, now);
             if witnesses == Witnesses::Majority {
                 replicas.give_up_overdue(now);
@@ -239,6 +248,14 @@ impl Replication {
         change(self.state().primaries.entry(primary.address.clone()).or_default())
     }
 
+    /// The same for the server that has reported `status`. Another connection to its address may lead to another server.
+    fn with_replicas_of<T>(&self, primary: &Primary, status: &Status, change: impl FnOnce(&mut Replicas) -> T) -> T {
+        self.with_replicas(primary, |replicas| {
+            replicas.select(status, self.started_at.elapsed());
+            change(replicas)
+        })
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -251,6 +268,33 @@ pub(super) fn refusal(command: &str, error: &str) -> String {
          RECADERO_DURABILITY=memory ({})",
         error.trim()
     )
+}
+
+/// What `recadero doctor` says about a URL that names neither Sentinels nor a Cluster.
+pub(super) async fn inspect_single_address(connection: &mut Connection) -> Result<Finding> {
+    let advice = "name them in RECADERO_REDIS_URL: redis-sentinel://host:port/service";
+    let wait = |grace: Duration| format!("writes wait {} s for a missing replica", grace.as_secs());
+    let (severity, text) = match count_sentinels(connection).await? {
+        Some(0) => (Severity::Ok, format!("no Sentinel watches the server, so {}", wait(GRACE))),
+        Some(_) => {
+            let wait = wait(WATCHED_GRACE);
+            (Severity::Warning, format!("Sentinels watch the server, but cannot be asked, so {wait}; {advice}"))
+        }
+        None => {
+            let cause = format!("PUBSUB NUMSUB is refused, so Sentinels cannot be seen, and {}", wait(GRACE));
+            (Severity::Skipped, format!("{cause}; if there are any, a failover loses events unless you {advice}"))
+        }
+    };
+    Ok(Finding::new(severity, "redis", text))
+}
+
+/// The number of Sentinels that watch a server. `None` if it refuses to show its subscribers.
+async fn count_sentinels(connection: &mut Connection) -> Result<Option<u64>> {
+    match connection.send(redis::cmd("PUBSUB").arg("NUMSUB").arg("__sentinel__:hello")).await {
+        Ok(reply) => Ok(array(reply).ok().and_then(|mut reply| number(reply.pop()?).ok())),
+        Err(error) if error.code() == Some("ERR") || is_command_unavailable(&error) => Ok(None),
+        Err(error) => Err(store_error(error)),
+    }
 }
 
 /// Reads the reply to `INFO`.

@@ -3,7 +3,8 @@
 //! 500 events per second arrive, of which those of `w0` wait for a disabled endpoint. A process without other roles
 //! creates, changes and deletes endpoints.
 //!
-//! The long form of each test makes 20 failovers. `CLUSTER FAILOVER` is also tested with `FORCE` and `TAKEOVER`. It is
+//! The long form of each test makes 20 failovers, or 10 behind HAProxy.
+//! `CLUSTER FAILOVER` is also tested with `FORCE` and `TAKEOVER`. It is
 //! repeated while the primaries refuse to vote, and each try pauses writes. The pause can therefore be much longer than
 //! with Sentinel: requests can get 503, and events can repeat.
 //!
@@ -21,8 +22,10 @@ use super::failover::start_replica;
 use super::installation::{Installation, create_endpoints, key, metric, set_plan, until_idle};
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, sized};
+use crate::doctor::start_name_server;
+use crate::rig::haproxy::Haproxy;
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::Process;
+use crate::rig::recadero::{Process, run};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
 use crate::rig::redis_cluster::RedisCluster;
@@ -63,8 +66,48 @@ async fn a_sentinel_failover_with_a_backlog_repeats_about_one_event_per_lane() {
     with_sentinels(1, sized(1, 20), Load::Backlog).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn sentinel_failovers_behind_haproxy_lose_nothing() {
+    with_sentinels(1, sized(1, 10), Load::TrafficThroughHaproxy).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn behind_haproxy_a_dead_replica_is_awaited_for_thirty_seconds_only_if_sentinels_are_seen() {
+    for (has_sentinel, rule, seconds, finding) in [
+        (true, "+pubsub", 30, "Sentinels watch the server"),
+        (true, "-pubsub", 5, "Sentinels cannot be seen"),
+        (false, "+pubsub", 5, "no Sentinel watches"),
+    ] {
+        let mut servers = vec![Redis::start(Options::default()).await];
+        servers.push(start_replica(servers[0].port()).await);
+        until_replicated(&[&servers[0], &servers[1]]).await;
+        servers[0].cli(&["ACL", "SETUSER", "default", rule]).await;
+        let patience = "sentinel down-after-milliseconds main 30000";
+        let _sentinel = if has_sentinel { Some(Sentinel::start_with(servers[0].port(), patience).await) } else { None };
+        let (proxy, receiver, rabbit) = tokio::join!(Haproxy::start(&servers, 60), Receiver::ok(), Rabbit::shared());
+        let installation =
+            Installation::new(&proxy.url(), rabbit.url()).with("RECADERO_NAME_SERVERS", &start_name_server());
+        let process = installation.serve().await;
+        create_endpoints(&process, &receiver, &[1]).await;
+        let (_, findings) = run(&["doctor", "--management-url", &receiver.url()], &installation.variables()).await;
+        assert!(findings.contains(finding), "{findings}");
+
+        let killed_at = std::time::Instant::now();
+        servers[1].kill();
+        Traffic::start(rabbit.url(), TrafficPlan::new(1, 1)).finish().await;
+        until("the event is acknowledged", TIMEOUT, async || metric(&process, "events_routed_total", "").await > 0.0)
+            .await;
+        let waited = killed_at.elapsed();
+        println!("{finding}: the intake waited {waited:?}");
+        assert!((seconds..seconds + 15).contains(&waited.as_secs()), "{finding}: {waited:?}");
+    }
+}
+
 enum Load {
     Traffic,
+    TrafficThroughHaproxy,
     Backlog,
 }
 
@@ -91,6 +134,10 @@ async fn with_sentinels(replicas: usize, failovers: usize, load: Load) {
     let url = format!("redis-sentinel://{}/main", hosts.join(";"));
     match load {
         Load::Traffic => under_traffic(&url, failovers, fail_over).await,
+        Load::TrafficThroughHaproxy => {
+            let proxy = Haproxy::start(&servers, 60).await;
+            under_traffic(&proxy.url(), failovers, fail_over).await;
+        }
         Load::Backlog => with_backlog(&url, failovers, fail_over).await,
     }
 }

@@ -3,12 +3,19 @@
 //! Every replica is *awaited* from the moment at which it connects. One that has been gone or behind for [`GRACE`] is
 //! *overdue*. The primary cannot tell a dead replica from one that was promoted, so the caller asks witnesses before it
 //! gives up an overdue replica. A replica that catches up or connects again is awaited again.
+//!
+//! Behind a proxy, there are no witnesses. If Sentinels watch the primary, [`WATCHED_GRACE`] takes their place. During a
+//! failover, the proxy's address leads to both primaries, so the replicas of each are remembered by its history.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How long writes wait for a replica that is gone or behind. Every Sentinel learns of a promotion in less time.
 pub const GRACE: Duration = Duration::from_secs(5);
+/// The same if Sentinels watch the primary, but cannot be asked. They demote a replaced primary after about eleven seconds.
+pub const WATCHED_GRACE: Duration = Duration::from_secs(30);
+/// When a replica is this late, the caller looks for Sentinels. They reconnect during a failover, so one look is too few.
+const LATE_AFTER: Duration = Duration::from_secs(2);
 /// A replica that was given up is awaited again when it is at most this far behind. Replicas report once a second.
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(3);
 /// Without offsets, how often one `WAIT` includes the replicas that were given up.
@@ -46,6 +53,10 @@ pub struct Replicas {
     has_offsets: bool,
     /// When [`Self::next_wait`] last included the replicas that were given up.
     asked_all_at: Duration,
+    /// Whether Sentinels that cannot be asked were seen on the primary.
+    is_watched: bool,
+    /// The server that answered at this address before, and until when.
+    former: Option<(Box<Replicas>, Duration)>,
 }
 
 #[derive(Debug)]
@@ -57,11 +68,37 @@ struct Replica {
 }
 
 impl Replicas {
+    /// Turns to the server that has reported this status.
+    pub fn select(&mut self, status: &Status, now: Duration) {
+        self.former.take_if(|(_, until)| now >= *until + WATCHED_GRACE);
+        if self.history == status.history {
+            return;
+        }
+        let next = match self.former.take() {
+            Some((former, _)) if former.history == status.history => *former,
+            _ => Self { history: status.history.clone(), ..Self::default() },
+        };
+        let former = std::mem::replace(self, next);
+        self.former = Some((Box::new(former), now));
+    }
+
+    /// Whether a replica is late, and Sentinels on the primary would prolong its grace period.
+    pub fn looks_for_sentinels(&self, now: Duration) -> bool {
+        !self.is_watched && self.known.values().any(|replica| replica.is_late_by(LATE_AFTER, now))
+    }
+
+    /// Records that Sentinels watch the primary.
+    pub fn set_watched(&mut self) {
+        self.is_watched = true;
+    }
+
+    fn grace(&self) -> Duration {
+        if self.is_watched { WATCHED_GRACE } else { GRACE }
+    }
+
     /// Takes in what the primary reports. `confirmed` is its reply to a `WAIT` just before, if there was one.
     pub fn observe(&mut self, status: &Status, confirmed: Option<usize>, now: Duration) {
-        if self.history != status.history {
-            *self = Self { history: status.history.clone(), ..Self::default() };
-        }
+        self.select(status, now);
         self.has_offsets = status.offset > 0;
         self.has_missed_one = confirmed.map_or(self.has_missed_one, |count| count < status.replicas.len());
         for (name, replica) in &mut self.known {
@@ -106,7 +143,18 @@ impl Replicas {
 
     /// Whether a write is safe that `confirmed` replicas had confirmed just before the last observation.
     pub fn are_enough(&self, confirmed: usize) -> bool {
-        confirmed >= self.awaited() && self.known.values().all(|replica| replica.is_connected)
+        confirmed >= self.awaited() && self.are_connected() && !self.has_rival()
+    }
+
+    fn are_connected(&self) -> bool {
+        self.known.values().all(|replica| replica.is_connected)
+    }
+
+    /// Whether the primary that this one has replaced may still answer at the same address, because it has not joined as
+    /// a replica. A change that is confirmed here would be missing from a read there.
+    fn has_rival(&self) -> bool {
+        let Some((former, _)) = &self.former else { return false };
+        former.is_watched && !former.are_connected() && self.known.len() < former.known.len()
     }
 
     /// Whether the witnesses have to confirm the primary before its status can be relied on.
@@ -130,12 +178,15 @@ impl Replicas {
 
     /// Whether an awaited replica has been gone or behind for the grace period.
     pub fn has_overdue(&self, now: Duration) -> bool {
-        self.known.values().any(|replica| replica.is_overdue(now))
+        self.known.values().any(|replica| replica.is_late_by(self.grace(), now))
     }
 
     /// Stops waiting for the replicas that were overdue at this time.
     pub fn give_up_overdue(&mut self, at: Duration) {
-        self.known.values_mut().filter(|replica| replica.is_overdue(at)).for_each(|replica| replica.is_awaited = false);
+        let grace = self.grace();
+        for replica in self.known.values_mut().filter(|replica| replica.is_late_by(grace, at)) {
+            replica.is_awaited = false;
+        }
         self.known.retain(|_, replica| replica.is_connected || replica.is_awaited);
     }
 
@@ -144,15 +195,15 @@ impl Replicas {
         self.wanted.0.saturating_sub(self.awaited())
     }
 
-    /// Whether the primary has no replicas, and misses none.
+    /// Whether no server at this address has replicas or misses any.
     pub fn is_empty(&self) -> bool {
-        self.known.is_empty() && self.missing() == 0
+        self.known.is_empty() && self.missing() == 0 && self.former.as_ref().is_none_or(|(former, _)| former.is_empty())
     }
 }
 
 impl Replica {
-    fn is_overdue(&self, now: Duration) -> bool {
-        self.is_awaited && now.saturating_sub(self.target.1) >= GRACE
+    fn is_late_by(&self, delay: Duration, now: Duration) -> bool {
+        self.is_awaited && now.saturating_sub(self.target.1) >= delay
     }
 }
 
@@ -209,6 +260,21 @@ mod tests {
         assert_eq!((replicas.awaited(), replicas.missing()), (1, 1), "it is six seconds behind");
         replicas.observe(&status(50, &[("a", 50), ("b", 40)]), Some(1), seconds(8));
         assert_eq!((replicas.awaited(), replicas.missing()), (2, 0));
+    }
+
+    #[test]
+    fn a_watched_primary_waits_thirty_seconds_even_if_its_successor_answers_at_the_same_address() {
+        let mut replicas = with_two();
+        replicas.observe(&status(20, &[]), Some(0), seconds(1));
+        assert!(replicas.looks_for_sentinels(seconds(3)));
+        replicas.set_watched();
+        replicas.observe(&Status { history: "promoted".to_owned(), ..status(10, &[]) }, Some(0), seconds(4));
+        assert!(!replicas.are_enough(0) && !replicas.is_empty());
+        replicas.observe(&status(30, &[]), Some(0), seconds(5));
+        assert!(!replicas.are_enough(0) && !replicas.has_overdue(seconds(30)) && replicas.has_overdue(seconds(31)));
+        let joined = Status { history: "promoted".to_owned(), ..status(10, &[("old", 10), ("b", 10)]) };
+        replicas.observe(&joined, Some(2), seconds(12));
+        assert!(replicas.are_enough(2));
     }
 
     #[test]
