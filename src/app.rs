@@ -296,5 +296,6 @@ fn router(queue: usize, options: &Options, components: &Components, announcer: A
         router_options,
     )
     .with_id_conflicts(options.policy.id_conflicts)
+    .with_ephemeral_store(components.store.clone())
     .with_unrouted_events(options.policy.keeps_unrouted_events())
 }

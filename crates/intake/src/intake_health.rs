@@ -53,7 +53,12 @@ impl IntakeHealth {
 
     /// Records that a queue is subscribed to, or why it is not.
     pub(super) fn update_broker(&self, queue: usize, error: Option<&BrokerError>) {
-        update(&self.broker, queue, error.map(ToString::to_string), |error| {
+        self.update_broker_detail(queue, error.map(ToString::to_string));
+    }
+
+    /// The same, with the cause in words.
+    pub(super) fn update_broker_detail(&self, queue: usize, detail: Option<String>) {
+        update(&self.broker, queue, detail, |error| {
             self.telemetry.emit(&TelemetryEvent::Broker { connected: error.is_none(), detail: error });
         });
     }

@@ -9,6 +9,7 @@
 
 mod batch;
 mod condition_tally;
+mod crashes;
 mod event_buffer;
 mod fair;
 pub mod intake_health;

@@ -31,12 +31,14 @@ use recadero_core::publisher::BrokerError;
 use recadero_core::settings::policy::{IdConflicts, Plans};
 use recadero_core::store;
 use recadero_core::store::append::{Appender, ReadyNotifier};
+use recadero_core::store::ephemeral::EphemeralStore;
 use recadero_core::store::{AppendStore, StoreError};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::batch::{AppendContext, Batch, Decoder, Quarantine};
 use crate::condition_tally::ConditionTally;
+use crate::crashes::{self, Crashes};
 use crate::event_buffer::EventBuffer;
 use crate::fair::Pause;
 use crate::intake_health::IntakeHealth;
@@ -53,6 +55,8 @@ pub(crate) const BATCH_MAX: usize = 256;
 /// If RabbitMQ delivers nothing for this long, another process's router is probably the active consumer, and takes care
 /// of the events that the store did not accept.
 const IDLE_AFTER: Duration = Duration::from_secs(10);
+/// After this time without events, a proxy or Redis itself may have closed the connection of the appender.
+const APPENDER_IDLE_AFTER: Duration = Duration::from_secs(1);
 /// The shortest and longest delay before the store or RabbitMQ is tried again.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
@@ -96,11 +100,14 @@ pub struct Router {
     /// Taken out while in use. It is put back only after a success, because an appender must not be used after a
     /// failure or a cancelled call.
     appender: Option<Box<dyn Appender>>,
+    /// When the last batch was stored.
+    stored_at: Instant,
     quarantine: Quarantine,
     pause: Pause,
     condition_tally: Arc<ConditionTally>,
     persist_time: Duration,
     broker_backoff: Backoff,
+    crashes: Crashes,
     intake_health: Arc<IntakeHealth>,
     id_conflicts: IdConflicts,
     keeps_unrouted: bool,
@@ -110,6 +117,8 @@ pub struct Router {
 enum SessionEnd {
     Stopped,
     StoreUnavailable,
+    /// RabbitMQ cannot deliver the next message; see `crashes.rs`.
+    Blocked,
     Broker(BrokerError),
 }
 
@@ -140,11 +149,13 @@ impl Router {
             routing_cache: RoutingCache::new(Arc::clone(&options.types)),
             options,
             appender,
+            stored_at: Instant::now(),
             quarantine,
             pause: Pause::default(),
             condition_tally: Arc::default(),
             persist_time: Duration::ZERO,
             broker_backoff,
+            crashes: Crashes::default(),
             intake_health,
             id_conflicts: IdConflicts::Discard,
             keeps_unrouted: false,
@@ -163,6 +174,14 @@ impl Router {
     #[must_use]
     pub fn with_unrouted_events(mut self, are_kept: bool) -> Self {
         self.keeps_unrouted = are_kept;
+        self
+    }
+
+    /// Sets where the router tells `recadero doctor` of a message that RabbitMQ cannot deliver.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_ephemeral_store(mut self, store: Arc<dyn EphemeralStore>) -> Self {
+        self.crashes.store = Some(store);
         self
     }
 
@@ -190,7 +209,7 @@ impl Router {
         while !stop.is_cancelled() {
             let end = match self.subscribe(&mut rejecter, &stop).await {
                 Ok(mut session) => {
-                    let end = self.consume(&mut session, &stop).await;
+                    let end = self.consume_and_count_crashes(&mut session, &stop).await;
                     session.close().await;
                     end
                 }
@@ -199,6 +218,12 @@ impl Router {
             match end {
                 SessionEnd::Stopped => break,
                 SessionEnd::StoreUnavailable => self.await_store(&stop).await,
+                SessionEnd::Blocked => {
+                    self.intake_health.release_queue(self.options.queue);
+                    self.intake_health.update_broker_detail(self.options.queue, Some(crashes::LIKELY_CAUSE.to_owned()));
+                    let _ = stop.run_until_cancelled(self.crashes.store_cause()).await;
+                    let _ = stop.run_until_cancelled(tokio::time::sleep(crashes::PAUSE)).await;
+                }
                 SessionEnd::Broker(error) => {
                     self.intake_health.release_queue(self.options.queue);
                     self.intake_health.update_broker(self.options.queue, Some(&error));
@@ -219,7 +244,6 @@ impl Router {
             None => Err(SessionEnd::Stopped),
             Some(Err(error)) => Err(SessionEnd::Broker(error)),
             Some(Ok(subscription)) => {
-                self.intake_health.update_broker(self.options.queue, None);
                 let context = Context {
                     queue: self.options.queue,
                     prefetch: self.options.prefetch,
@@ -233,6 +257,29 @@ impl Router {
                 Ok(Session::new(subscription, context))
             }
         }
+    }
+
+    /// Reports the queue as connected, and consumes it. A blocked queue counts as connected only once its subscription lasts.
+    async fn consume_and_count_crashes(&mut self, session: &mut Session<'_>, stop: &CancellationToken) -> SessionEnd {
+        let began_at = Instant::now();
+        let was_blocked = self.crashes.is_blocked();
+        let queue = self.options.queue;
+        let health = Arc::clone(&self.intake_health);
+        let reporting = async {
+            if was_blocked {
+                tokio::time::sleep(crashes::PASSED_AFTER).await;
+            }
+            health.update_broker(queue, None);
+            std::future::pending::<SessionEnd>().await
+        };
+        let end = tokio::select! {
+            biased;
+            end = reporting => end,
+            end = self.consume(session, stop) => end,
+        };
+        let SessionEnd::Broker(error) = &end else { return end };
+        self.crashes.record(error, began_at.elapsed());
+        if self.crashes.is_blocked() { SessionEnd::Blocked } else { end }
     }
 
     async fn consume(&mut self, session: &mut Session<'_>, stop: &CancellationToken) -> SessionEnd {
@@ -323,6 +370,7 @@ impl Router {
         let mut deadline = std::pin::pin!(tokio::time::sleep(self.options.store_wait_max));
         let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(self.options.seed);
         loop {
+            let was_idle = self.appender.is_some() && self.stored_at.elapsed() >= APPENDER_IDLE_AFTER;
             let stored = {
                 let mut storing = std::pin::pin!(self.append_and_persist(batch));
                 loop {
@@ -340,6 +388,11 @@ impl Router {
                 }
             };
             let Err(error) = stored else { break };
+            if was_idle && matches!(error, StoreError::Unavailable(_)) {
+                // Only a new connection shows whether the store is unavailable.
+                self.appender = None;
+                continue;
+            }
             self.intake_health.update_store(self.options.queue, Some(&error));
             // Acknowledge settled messages now. Otherwise they would be redelivered if the subscription ends before the
             // store recovers.
@@ -363,6 +416,7 @@ impl Router {
                 }
             }
         }
+        self.stored_at = Instant::now();
         self.intake_health.update_store(self.options.queue, None);
         Ok(())
     }

@@ -109,6 +109,9 @@ impl Inspector {
             Err(error) => self.add(Severity::Problem, error.to_string()),
         }
         self.check_durability(options).await;
+        if options.durability == Durability::Auto && !self.connector.has_failovers() {
+            self.findings.push(replication::inspect_single_address(&mut self.connection).await?);
+        }
         self.check_permissions().await?;
         let all_partitions = self.keys.all_partitions(options.partitions);
         if self.connection.is_one_server()
@@ -139,6 +142,7 @@ impl Inspector {
         findings.extend(installation::of_data(connection, options).await?);
         let now = server_time(connection, redis::cmd("TIME")).await.unwrap_or_else(|| clock.unix());
         findings.extend(installation::of_roles(connection, keys, stored.format(), millis(now)).await?);
+        findings.extend(installation::of_blocked_queue(connection, keys, partitions).await?);
         findings.extend(installation::of_ignored_types(connection, keys, partitions).await?);
         Ok(())
     }

@@ -44,6 +44,12 @@ impl EphemeralKey {
         Self(sha256::hex(sha256::digest(&[&sha256::with_lengths(parts)])))
     }
 
+    /// The key whose text names the likely cause while RabbitMQ crashes at each delivery to a router.
+    #[doc(hidden)]
+    pub fn undeliverable_message() -> Self {
+        Self::of(&["undeliverable message"])
+    }
+
     /// The key that has a text while attempts are postponed because of an egress outage, and no deliverer is spared.
     #[doc(hidden)]
     pub fn egress_outage() -> Self {

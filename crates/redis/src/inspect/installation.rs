@@ -5,6 +5,7 @@ use recadero_core::clock::rfc3339;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::roles::{Census, Performers, Role};
 use recadero_core::store::Result;
+use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::ignored_types::{self, IgnoredType};
 
 use crate::connection::{Connection, ScriptCall, store_error};
@@ -51,8 +52,7 @@ pub(super) async fn of_ignored_types(
 ) -> Result<Vec<Finding>> {
     let mut texts = Vec::new();
     for key in ignored_types::keys() {
-        let key = Key(keys.ephemeral(ephemeral::partition_of(&key, partitions), &key));
-        texts.extend(ScriptCall::new(&Get { key }).run(connection).await?);
+        texts.extend(read_text(connection, keys, partitions, &key).await?);
     }
     let finding = |IgnoredType { exchange, event_type, at_ms }| {
         let exchange = exchange.map_or_else(|| "Recadero's exchange".to_owned(), |name| format!("the exchange {name}"));
@@ -60,6 +60,26 @@ pub(super) async fn of_ignored_types(
         Finding::new(Severity::Ok, "ignored", text)
     };
     Ok(ignored_types::parse(texts).into_iter().map(finding).collect())
+}
+
+/// A problem while routers report a message that RabbitMQ cannot deliver.
+pub(super) async fn of_blocked_queue(
+    connection: &mut Connection,
+    keys: &Keys,
+    partitions: u16,
+) -> Result<Option<Finding>> {
+    let cause = read_text(connection, keys, partitions, &EphemeralKey::undeliverable_message()).await?;
+    Ok(cause.map(|cause| Finding::new(Severity::Problem, "rabbitmq", cause)))
+}
+
+async fn read_text(
+    connection: &mut Connection,
+    keys: &Keys,
+    partitions: u16,
+    key: &EphemeralKey,
+) -> Result<Option<String>> {
+    let key = Key(keys.ephemeral(ephemeral::partition_of(key, partitions), key));
+    ScriptCall::new(&Get { key }).run(connection).await
 }
 
 /// A finding for each role. `now_ms` is the server's time.
