@@ -48,12 +48,13 @@ The body is one JSON object in UTF-8. Fields that Recadero does not know are del
 - Half of a surrogate pair is delivered as written. In `event_id`, it is invalid.
 - Workspace and event ids cannot be `.` or `..`. A routing key or an id that is not UTF-8 is rejected. Other \
 properties and headers may contain any bytes.
-- Do not set `priority`, because RabbitMQ 4 reorders by it. Such an event is delivered, logged and counted.
+- Leave out `priority` or set it to 4, because RabbitMQ 4 reorders by it. An event with another one is still delivered.
 - Do not set `expiration`, because an expired event is not delivered.
 
 RabbitMQ 4 also accepts AMQP 1.0. Send to the address `/exchanges/recadero.events/EVENT_TYPE`, with `workspace_id` \
 as an application property. The body is JSON in a string, in a binary value or in data sections. Other values, such \
-as maps, are rejected as `not_json`.";
+as maps, are rejected as `not_json`. Give application properties and annotations as strings, integers or booleans. \
+RabbitMQ cannot convert a `uuid` or a `char` there, and such a message blocks its queue.";
 
 const DEAD_LETTERS: &str = "\
 RabbitMQ itself moves two kinds of messages there, which lack Recadero's headers:

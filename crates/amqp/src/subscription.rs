@@ -33,6 +33,31 @@ pub(super) struct AmqpSubscription {
     buffered: VecDeque<Delivery>,
     /// Messages that were returned by `next` and are not acknowledged. Bounded by the prefetch.
     unacked: VecDeque<(Tag, Acker)>,
+    priorities: Priorities,
+}
+
+/// Notices publishers that disagree about the priority of an ordinary message. Many libraries send 0 unasked, and from
+/// RabbitMQ 4.3, a message without a priority counts as 4. Either alone keeps the order.
+#[derive(Default)]
+struct Priorities {
+    has_zero: bool,
+    has_default: bool,
+}
+
+impl Priorities {
+    /// Warns once, when both have been seen.
+    fn record(&mut self, priority: Option<u8>) {
+        if self.has_zero && self.has_default {
+            return;
+        }
+        self.has_zero |= priority == Some(0);
+        self.has_default |= matches!(priority, None | Some(4));
+        if self.has_zero && self.has_default {
+            let advice =
+                "Spring AMQP, kombu and aio-pika send 0 by default; set their priority to 4, which equals none";
+            tracing::warn!(advice, "only some events have priority 0; from RabbitMQ 4.3, the others overtake them");
+        }
+    }
 }
 
 impl AmqpSubscription {
@@ -49,7 +74,15 @@ impl AmqpSubscription {
         })
         .await?;
         let (buffered, unacked) = (VecDeque::new(), VecDeque::new());
-        Ok(Self { channel, inbox, address, consumer: Some(consumer), buffered, unacked })
+        Ok(Self {
+            channel,
+            inbox,
+            address,
+            consumer: Some(consumer),
+            buffered,
+            unacked,
+            priorities: Priorities::default(),
+        })
     }
 
     async fn next_delivery(&mut self) -> Result<Delivery, BrokerError> {
@@ -75,7 +108,9 @@ impl AmqpSubscription {
 
     fn track(&mut self, delivery: Delivery) -> Result<Message, BrokerError> {
         self.unacked.push_back((Tag(delivery.delivery_tag), delivery.acker));
-        self.inbox.take(delivery.delivery_tag)
+        let message = self.inbox.take(delivery.delivery_tag)?;
+        self.priorities.record(message.properties.priority);
+        Ok(message)
     }
 }
 

@@ -216,7 +216,8 @@ impl Item {
         let (event_type, workspace, event_id) = (&event.event_type, &event.workspace, &event.id);
         let traceparent = event.traceparent.as_deref();
         telemetry.emit(&TelemetryEvent::Received { event });
-        if let Some(priority @ 1..) = self.message.properties.priority {
+        // Many libraries send 0 unasked, and RabbitMQ treats 4 like no priority.
+        if let Some(priority @ (1..=3 | 5..)) = self.message.properties.priority {
             telemetry.emit(&TelemetryEvent::Prioritized { event, priority });
         }
         let lanes = result.get().map_or(0, |result| result.lanes);

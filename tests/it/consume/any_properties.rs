@@ -135,6 +135,7 @@ async fn events_with_a_priority_are_delivered_counted_and_logged() {
     receiver.wait_for(4, TIMEOUT).await;
     let is_logged = async || service.process.log().contains("event has a priority");
     until("the priority is logged", TIMEOUT, is_logged).await;
+    assert_eq!(service.process.log().matches("only some events have priority 0").count(), 1);
     let received = "recadero_events_received_total{event_type=\"message.sent\"}";
     until("all are acknowledged", TIMEOUT, async || metric(&service.process, received).await == 4.0).await;
     let counted = async || metric(&service.process, "recadero_events_with_priority_total").await == 2.0;
