@@ -11,12 +11,13 @@ use crate::management::{Management, SUBJECT, skipped, unknown};
 use crate::topology::Topology;
 
 /// What a policy can set that makes RabbitMQ delete or move messages, and the consequence.
-const HARMFUL: [(&str, &str); 5] = [
+const HARMFUL: [(&str, &str); 6] = [
     ("message-ttl", "deletes messages that wait too long"),
     ("expires", "deletes the queue when nothing uses it"),
     ("max-length", "removes the oldest messages when the queue is long"),
     ("max-length-bytes", "removes the oldest messages when the queue is large"),
     ("delivery-limit", "rejects messages after a few restarts of a router"),
+    ("delayed-retry-type", "lets later messages overtake those that a router returns"),
 ];
 
 /// The part of the API's answer about a queue that matters here.
@@ -52,11 +53,18 @@ pub async fn inspect_policies(url: &AmqpUrl, topology: &Topology, management_url
 
 fn harmful_settings(queue: &Queue) -> Vec<Finding> {
     let name = &queue.name;
+    let policies: Vec<_> = [&queue.policy, &queue.operator_policy].into_iter().flatten().map(String::as_str).collect();
+    let Some(definition) = &queue.effective_policy_definition else {
+        let text = format!(
+            "policies: the management API does not show those of the queue {name}, because the queue is new or statistics \
+             are off; check them with `rabbitmqctl list_queues name effective_policy_definition`"
+        );
+        return vec![Finding::new(Severity::Skipped, SUBJECT, text)];
+    };
     // Without a policy, this is an empty list instead of an object.
     let no_settings = Map::new();
-    let settings = queue.effective_policy_definition.as_ref().and_then(Value::as_object).unwrap_or(&no_settings);
-    let policies: Vec<_> = [&queue.policy, &queue.operator_policy].into_iter().flatten().map(String::as_str).collect();
-    let harmful = HARMFUL.iter().filter(|(setting, _)| settings.contains_key(*setting));
+    let settings = definition.as_object().unwrap_or(&no_settings);
+    let harmful = HARMFUL.iter().filter(|(setting, _)| settings.get(*setting).is_some_and(|value| value != "disabled"));
     // The queues for events are declared with this behaviour.
     let overflow = settings.get("overflow").and_then(Value::as_str);
     let refuses = overflow.map_or(name != REJECTED, |overflow| overflow == "reject-publish");
