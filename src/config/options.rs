@@ -635,6 +635,9 @@ pub struct Deliveries {
 pub struct Mail {
     /// SMTP server, smtp://user:password@host:587?tls=required (STARTTLS; also tls=opportunistic and tls=none) or smtps://host.
     /// Without it, notices use only the other channels
+    ///
+    /// A path, as in smtp://host/hooks.example.com, is the name for EHLO. The default is the machine's name if it has a dot,
+    /// and otherwise the domain of the sender.
     #[arg(long, env = "RECADERO_SMTP_URL", hide_env_values = true, value_name = "URL", value_parser = SmtpRelay::parse)]
     pub smtp_url: Option<SmtpRelay>,
     /// User for the SMTP server, if it is not in the URL; not percent-encoded

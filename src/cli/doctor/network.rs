@@ -24,18 +24,27 @@ const KNOWN_HOST: &str = "example.com";
 /// How long a lookup may take. An attempt has less time for all of its steps.
 const LOOKUP_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// Connects to the SMTP server and signs in.
+/// Connects to the SMTP server, signs in, and offers an envelope without a message.
 pub async fn check_smtp(settings: &Settings) -> Finding {
-    let Some(Mail { relay, .. }) = &settings.mail else {
+    let Some(Mail { relay, from }) = &settings.mail else {
         let text = "no server is configured: notices only go to the log, the console and RabbitMQ";
         return Finding::new(Severity::Skipped, "smtp", text);
     };
     let address = relay.address();
-    match relay.check().await {
-        Ok(()) => Finding::new(Severity::Ok, "smtp", format!("connected to {address}")),
+    match relay.check_envelope(from.address()).await {
+        Ok(None) => Finding::new(Severity::Ok, "smtp", format!("connected to {address}")),
+        Ok(Some(refusal)) => {
+            let text = format!(
+                "{address} refuses an e-mail from RECADERO_MAIL_FROM to itself: {refusal}; check the server's rules, or set \
+                 the name for EHLO as the path of RECADERO_SMTP_URL"
+            );
+            Finding::new(Severity::Warning, "smtp", text)
+        }
         Err(error) => {
-            let text =
-                format!("{address}: {error}; check the host, the port, tls= and the password in RECADERO_SMTP_URL");
+            let text = format!(
+                "{address}: {error}; check the host, the port, tls= and the password in RECADERO_SMTP_URL, and \
+                 RECADERO_MAIL_FROM"
+            );
             Finding::new(Severity::Problem, "smtp", text)
         }
     }

@@ -63,6 +63,9 @@ class Handler:
         return await fail(server, "MAIL") or "250 OK"
 
     async def handle_RCPT(self, server, session, envelope, address, options):
+        # As Postfix does with reject_non_fqdn_helo_hostname.
+        if "." not in session.host_name:
+            return "504 5.5.2 the name in EHLO is not a full one"
         refusal = await fail(server, f"RCPT:{address}", "RCPT")
         if refusal is None:
             envelope.rcpt_tos.append(address)

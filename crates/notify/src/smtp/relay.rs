@@ -8,7 +8,7 @@
 
 use std::fmt;
 use std::mem::discriminant;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use lettre::Address;
@@ -21,7 +21,7 @@ use recadero_core::security::tls::advice;
 use tokio::time::{Instant, timeout, timeout_at};
 use url::{Host, Url};
 
-use super::transaction::{Submission, one_line};
+use super::transaction::{Submission, one_line, try_envelope};
 use crate::SendFailure;
 
 /// The time limit until the server waits for the message.
@@ -44,6 +44,8 @@ pub struct SmtpRelay {
     port: u16,
     security: Security,
     client_id: ClientId,
+    /// Whether the URL gives the name for `EHLO`.
+    has_own_name: bool,
     credentials: Option<Credentials>,
     renewal: Renewal<SmtpRelay>,
 }
@@ -115,6 +117,7 @@ impl SmtpRelay {
             port: url.port().unwrap_or(port),
             security,
             client_id,
+            has_own_name: !url.path().trim_matches('/').is_empty(),
             credentials,
             renewal: Renewal::default(),
         })
@@ -159,10 +162,23 @@ impl SmtpRelay {
     /// # Errors
     /// Returns what failed, in one line.
     pub async fn check(&self) -> Result<(), String> {
-        let connecting = timeout(SEND_MAX, self.connect()).await;
+        let connecting = timeout(SEND_MAX, self.connect(None)).await;
         let mut connection = connecting.map_err(|_| format!("no reply within {} s", SEND_MAX.as_secs()))??;
         let _ = timeout(QUIT_MAX, connection.quit()).await;
         Ok(())
+    }
+
+    /// Also offers the envelope of a message from the sender to itself, because many servers judge the client only at the
+    /// first recipient. Returns the refusal of that recipient, unless it only says that there is no such mailbox.
+    #[doc(hidden)]
+    pub async fn check_envelope(&self, from: &Address) -> Result<Option<String>, String> {
+        let checking = async {
+            let mut connection = self.connect(Some(from)).await?;
+            let refusal = try_envelope(&mut connection, from).await;
+            let _ = timeout(QUIT_MAX, connection.quit()).await;
+            refusal
+        };
+        timeout(SEND_MAX, checking).await.map_err(|_| format!("no reply within {} s", SEND_MAX.as_secs()))?
     }
 
     /// Sends one message to the recipients that the server accepts, and returns an error for each of the others.
@@ -199,7 +215,7 @@ impl SmtpRelay {
     ) -> Result<Submission, SendFailure> {
         let confirm_by = Instant::now() + CONFIRM_MAX;
         let beginning = async {
-            let mut connection = self.connect().await.map_err(SendFailure::ChannelUnavailable)?;
+            let mut connection = self.connect(Some(from)).await.map_err(SendFailure::ChannelUnavailable)?;
             Submission::begin(&mut connection, from, to).await.map(|submission| (connection, submission))
         };
         let (mut connection, mut submission) =
@@ -219,8 +235,11 @@ impl SmtpRelay {
         SendFailure::ChannelUnavailable(format!("{} did not accept the message within {limit:?}", self.address()))
     }
 
-    async fn connect(&self) -> Result<AsyncSmtpConnection, String> {
+    async fn connect(&self, from: Option<&Address>) -> Result<AsyncSmtpConnection, String> {
         let mut relay = self.clone();
+        if !self.has_own_name {
+            relay.client_id = full_name(&self.client_id, from);
+        }
         if let Some(renewed) = self.renewal.current() {
             relay.credentials = renewed.credentials;
             // The server and the kind of security stay those of the start.
@@ -284,6 +303,15 @@ impl SmtpRelay {
 impl fmt::Debug for SmtpRelay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "SmtpRelay({}:{})", self.host, self.port)
+    }
+}
+
+/// The name for `EHLO`. RFC 5321 (4.1.4) asks for a full name or an address, and a container's host name is neither.
+fn full_name(host: &ClientId, from: Option<&Address>) -> ClientId {
+    match (host, from.map(Address::domain)) {
+        (ClientId::Domain(name), _) if name.contains('.') => host.clone(),
+        (_, Some(domain)) if domain.contains('.') => ClientId::Domain(domain.to_owned()),
+        _ => ClientId::Ipv4(Ipv4Addr::LOCALHOST),
     }
 }
 

@@ -75,6 +75,15 @@ impl Submission {
     }
 }
 
+/// See [`SmtpRelay::check_envelope`](super::SmtpRelay::check_envelope).
+pub async fn try_envelope(connection: &mut AsyncSmtpConnection, from: &Address) -> Result<Option<String>, String> {
+    connection.command(Mail::new(Some(from.clone()), Vec::new())).await.map_err(|error| one_line(&error))?;
+    match connection.command(Rcpt::new(from.clone(), Vec::new())).await {
+        Err(error) if !is_no_mailbox(&error) => Ok(Some(one_line(&error))),
+        _ => Ok(None),
+    }
+}
+
 /// Without a reply, the connection has failed.
 fn refusal(address: Address, error: &Error) -> Result<Refusal, SendFailure> {
     error.status().ok_or_else(|| unavailable(error))?;
@@ -82,11 +91,12 @@ fn refusal(address: Address, error: &Error) -> Result<Refusal, SendFailure> {
 }
 
 /// Whether a reply to `RCPT` says that the recipient does not exist. Servers use the same codes for what the operator can
-/// mend: a policy, the sender's address, a quota (RFC 3463) and relaying.
+/// mend: a policy, the name in `EHLO`, the sender's address, a quota (RFC 3463) and relaying.
 fn is_no_mailbox(error: &Error) -> bool {
     let detail = one_line(error).to_ascii_lowercase();
-    let is_about_us =
-        [" 5.7.", " 5.1.7", " 5.1.8", " 5.4.5", "sender", "quota", "relay"].iter().any(|it| detail.contains(it));
+    let is_about_us = [" 5.7.", " 5.1.7", " 5.1.8", " 5.4.5", "sender", "quota", "relay", "helo ", "ehlo "]
+        .iter()
+        .any(|it| detail.contains(it));
     error.status().is_some_and(|status| matches!(u16::from(status), 550 | 551 | 553)) && !is_about_us
 }
 
