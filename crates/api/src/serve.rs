@@ -58,8 +58,12 @@ pub const OPS_CONNECTIONS_MAX: usize = 128;
 /// The part of a listener's connections that one address can have: one in this many.
 const SHARES: usize = 8;
 
-/// How long a client may take to send the head of a request, and how long a connection may be idle before that.
+/// How long a client may take to send the head of a request: from its first byte, or from the start of a new connection.
 pub const HEAD_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// How long a connection may be idle between requests. A proxy answers 502 if we close a connection just as it sends a
+/// request, so the proxy must close first. Most do after a minute or two, and Google's load balancers after ten.
+const IDLE_TIME_MAX: Duration = Duration::from_secs(11 * 60);
 
 /// The largest request head, and the most that is read ahead on a connection, in bytes.
 pub const HEAD_BYTES_MAX: usize = 64 << 10;
@@ -114,7 +118,8 @@ pub async fn serve(listener: TcpListener, routes: Router, options: Options, stop
         let io = TokioIo::new(Observed::new(Box::pin(stream), Arc::clone(&connection)));
 
         let mut builder = Builder::new();
-        builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIME_MAX);
+        // This timer of hyper starts at the end of the previous response.
+        builder.timer(TokioTimer::new()).header_read_timeout(IDLE_TIME_MAX);
         builder.max_buf_size(HEAD_BYTES_MAX).max_header_size(HEAD_BYTES_MAX);
         let (routes, proxies, service_connection) = (routes.clone(), Arc::clone(&proxies), Arc::clone(&connection));
         let service = service_fn(move |mut request: Request<Incoming>| {
@@ -140,6 +145,7 @@ pub async fn serve(listener: TcpListener, routes: Router, options: Options, stop
                 ended = serving => if let Err(error) = ended {
                     tracing::trace!(%error, "connection ended");
                 },
+                () = connection.head_lasts(HEAD_TIME_MAX) => tracing::trace!(%peer, "request head too slow"),
             }
         });
     }

@@ -11,8 +11,9 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 /// The connections of a listener.
@@ -50,6 +51,15 @@ pub struct Connection {
     connections: Arc<Connections>,
     id: u64,
     closed: CancellationToken,
+    phase: watch::Sender<Phase>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    /// The connection is new, or the head of a request has begun to arrive.
+    Head,
+    Request,
+    BetweenRequests,
 }
 
 /// A request in progress. It ends when this value is dropped.
@@ -83,7 +93,7 @@ impl Connections {
         let (id, closed) = (state.next(), CancellationToken::new());
         let open = OpenConnection { client, busy: false, stalled: false, since: id, closed: closed.clone() };
         state.open.insert(id, open);
-        Ok(Connection { connections: Arc::clone(self), id, closed })
+        Ok(Connection { connections: Arc::clone(self), id, closed, phase: watch::Sender::new(Phase::Head) })
     }
 
     /// Waits until a connection has ended or may be closed.
@@ -128,8 +138,27 @@ impl Connection {
         self.closed.cancelled().await;
     }
 
+    /// Waits until the head of a request has taken this long.
+    pub async fn head_lasts(&self, limit: Duration) {
+        let mut phase = self.phase.subscribe();
+        loop {
+            let _ = phase.wait_for(|phase| *phase == Phase::Head).await;
+            if tokio::time::timeout(limit, phase.changed()).await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// Records that bytes have arrived.
+    pub fn receive(&self) {
+        if *self.phase.borrow() == Phase::BetweenRequests {
+            self.phase.send_replace(Phase::Head);
+        }
+    }
+
     /// Begins a request. `None` if the connection is being closed: its response could not be sent.
     pub fn begin_request(self: &Arc<Self>) -> Option<ActiveRequest> {
+        self.phase.send_replace(Phase::Request);
         self.update(|open| open.busy = true).then(|| ActiveRequest(Arc::clone(self)))
     }
 
@@ -156,6 +185,7 @@ impl Connection {
 
 impl Drop for ActiveRequest {
     fn drop(&mut self) {
+        self.0.phase.send_replace(Phase::BetweenRequests);
         self.0.update(|open| open.busy = false);
     }
 }

@@ -1,4 +1,4 @@
-//! Notices when a client does not read a response, so that its connection can be closed to make room.
+//! Notices when a client begins a request or does not read a response, so that a slow connection can be closed.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -38,7 +38,12 @@ impl<S: AsyncRead + Unpin> AsyncRead for Observed<S> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(context, buffer)
+        let filled = buffer.filled().len();
+        let read = Pin::new(&mut self.stream).poll_read(context, buffer);
+        if buffer.filled().len() > filled {
+            self.connection.receive();
+        }
+        read
     }
 }
 
