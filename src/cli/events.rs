@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::bail;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_api::request::segment;
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
@@ -131,7 +132,8 @@ impl Target {
     /// The path of the event at an endpoint, or in the log of its workspace.
     fn path(&self, endpoint: Option<&EndpointId>) -> String {
         let owner = endpoint.map_or_else(|| workspace_path(&self.workspace), |id| endpoint_path(&self.workspace, id));
-        format!("{owner}/events/{}", encoded(self.event.as_str()))
+        let id = self.event.as_str();
+        format!("{owner}/events/{}", segment::protect(id).unwrap_or_else(|| encoded(id)))
     }
 
     /// Reads today's URL and status of an endpoint. They are empty if the token may not read it.

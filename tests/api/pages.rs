@@ -320,6 +320,7 @@ async fn untrusted_text_is_escaped_and_truncated(kind: StoreKind) {
             .bytes()
             .map(|b| if b.is_ascii_alphanumeric() { char::from(b).to_string() } else { format!("%{b:02X}") })
             .collect();
+        let encoded = recadero_api::request::segment::protect(event).unwrap_or(encoded);
         let path = format!("{console_path}/events/{encoded}");
         assert!(page.text.contains(&path), "{path}: {}", page.text);
         let shown = browser.get(&path).await;

@@ -179,7 +179,7 @@ async fn a_link_can_open_an_event_in_a_list(kind: StoreKind) {
     for list in [path.clone(), format!("{path}/attempts")] {
         let page = browser.get(&format!("{list}?open=a%2Fb&attempt=1")).await.text;
         let panel = page.split("<aside").nth(1).unwrap();
-        assert_eq!(link(panel, "a/b"), Some(format!("{path}/events/a%2Fb?attempt=1")), "{panel}");
+        assert_eq!(link(panel, "a/b"), Some(format!("{path}/events/~base64~YS9i?attempt=1")), "{panel}");
         assert!(!panel.split('>').next().unwrap().contains("hidden"), "{panel}");
         assert!(browser.get(&list).await.text.contains("/events/\" hidden>"), "{list}");
     }

@@ -26,6 +26,7 @@ use uuid::Uuid;
 
 use crate::access::auth::Proof;
 use crate::access::operations::Operation;
+use crate::request::segment;
 use crate::{Caller, Code, Problem, Service};
 
 tokio::task_local! {
@@ -110,7 +111,7 @@ pub async fn record(
         workspace: param("workspace").as_deref().and_then(WorkspaceId::parse),
         entry: Some(AuditEntry {
             endpoint: param("endpoint").map(EndpointId::trusted),
-            event: param("event").as_deref().and_then(EventId::parse),
+            event: param("event").and_then(|event| EventId::parse(&segment::id_of(&event))),
             ..new_entry(caller, console, action)
         }),
         details: Arc::clone(&details),

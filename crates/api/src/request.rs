@@ -15,4 +15,6 @@ pub mod page;
 pub mod path;
 pub(crate) mod prefer;
 #[doc(hidden)]
+pub mod segment;
+#[doc(hidden)]
 pub mod time;

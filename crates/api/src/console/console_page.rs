@@ -77,7 +77,7 @@ fn is_known(path: &str) -> bool {
 /// step up.
 fn is_event_segment(segment: &str) -> bool {
     (1..=EVENT_SEGMENT_BYTES_MAX).contains(&segment.len())
-        && segment.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.%".contains(&byte))
+        && segment.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.%~".contains(&byte))
         && !matches!(segment, "." | "..")
         && !segment.to_ascii_lowercase().contains("%2e")
 }

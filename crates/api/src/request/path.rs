@@ -8,6 +8,7 @@ use recadero_core::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
 use recadero_core::reporting::notice::Channel;
 use utoipa::IntoParams;
 
+use super::segment;
 use crate::access::auth::Caller;
 use crate::{Code, Problem, ProblemReason};
 
@@ -51,7 +52,7 @@ pub struct ContactPath {
     /// The id of the workspace.
     #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
     pub workspace: WorkspaceId,
-    /// The id of the contact on the platform.
+    /// The id of the contact on the platform. Behind a proxy, write an id with a slash as `~base64~` and its base64url.
     pub contact: String,
 }
 
@@ -65,8 +66,8 @@ pub struct EventPath {
     /// The id of the endpoint.
     #[param(value_type = String, pattern = "^ep_[A-Za-z0-9]{1,125}$")]
     pub endpoint: EndpointId,
-    /// The id of the event.
-    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[!-~]{1,128}$")]
+    /// The id of the event. Behind a proxy, write an id with a slash as `~base64~` and its base64url.
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)([!-~]{1,128}|~base64~[A-Za-z0-9_=-]{1,172})$")]
     pub event: EventId,
 }
 
@@ -78,8 +79,8 @@ pub struct WorkspaceEventPath {
     /// The id of the workspace.
     #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
     pub workspace: WorkspaceId,
-    /// The id of the event.
-    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[!-~]{1,128}$")]
+    /// The id of the event. Behind a proxy, write an id with a slash as `~base64~` and its base64url.
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)([!-~]{1,128}|~base64~[A-Za-z0-9_=-]{1,172})$")]
     pub event: EventId,
 }
 
@@ -153,7 +154,7 @@ impl<S: Send + Sync> FromRequestParts<S> for EventPath {
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let EndpointPath { workspace, endpoint } = EndpointPath::from_request_parts(parts, state).await?;
         let event = path_parameter(parts, state, "event").await?;
-        let event = EventId::parse(&event).ok_or_else(Problem::no_event)?;
+        let event = EventId::parse(&segment::id_of(&event)).ok_or_else(Problem::no_event)?;
         Ok(Self { workspace, endpoint, event })
     }
 }
@@ -164,7 +165,7 @@ impl<S: Send + Sync> FromRequestParts<S> for WorkspaceEventPath {
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let WorkspacePath(workspace) = WorkspacePath::from_request_parts(parts, state).await?;
         let event = path_parameter(parts, state, "event").await?;
-        let event = EventId::parse(&event).ok_or_else(Problem::no_event)?;
+        let event = EventId::parse(&segment::id_of(&event)).ok_or_else(Problem::no_event)?;
         Ok(Self { workspace, event })
     }
 }
@@ -174,7 +175,7 @@ impl<S: Send + Sync> FromRequestParts<S> for ContactPath {
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let WorkspacePath(workspace) = WorkspacePath::from_request_parts(parts, state).await?;
-        Ok(Self { workspace, contact: path_parameter(parts, state, "contact").await? })
+        Ok(Self { workspace, contact: segment::id_of(&path_parameter(parts, state, "contact").await?) })
     }
 }
 

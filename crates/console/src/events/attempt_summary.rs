@@ -3,6 +3,7 @@
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_api::Service;
 use recadero_api::history::event_record::StoredRecords;
+use recadero_api::request::segment;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::store::history::EventState;
@@ -137,5 +138,5 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 
 /// An event's id as a segment of a path.
 pub fn path_segment(event: &EventId) -> String {
-    utf8_percent_encode(event.as_str(), ENCODED).to_string()
+    segment::protect(event.as_str()).unwrap_or_else(|| utf8_percent_encode(event.as_str(), ENCODED).to_string())
 }

@@ -6,6 +6,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::request::page::Params;
+use recadero_api::request::segment;
 use recadero_core::ids::EventId;
 
 use crate::events::attempt_summary::path_segment;
@@ -30,7 +31,7 @@ impl Panel {
         let events = format!("{endpoint_path}/events/");
         let attempt: Option<u64> = params.get("attempt").and_then(|number| number.parse().ok());
         let query = attempt.map(|number| format!("?attempt={number}")).unwrap_or_default();
-        let open = params.get("open").and_then(EventId::parse);
+        let open = params.get("open").and_then(|open| EventId::parse(&segment::id_of(open)));
         let open = open.map(|event| (event.clone(), format!("{events}{}{query}", path_segment(&event))));
         Self { texts, events, open }
     }
