@@ -219,10 +219,12 @@ impl Service {
     ) -> Result<CheckedChange, Problem> {
         let json = json.get().as_bytes();
         let mut ignores_plan = false;
+        let mut warnings = Vec::new();
         let after = match before.cloned() {
             None => {
                 let create: Create = body::parse(json)?;
                 create.import().authorize(caller)?;
+                warnings.extend(create.import().warnings());
                 ignores_plan = create.ignore_plan;
                 let config = self.new_config(create)?;
                 if !ignores_plan {
@@ -233,6 +235,7 @@ impl Service {
             Some(mut config) => {
                 let patch: Patch = body::parse(json)?;
                 patch.import().authorize(caller)?;
+                warnings.extend(patch.import().warnings());
                 self.parse_patch(&patch)?;
                 Settings::apply(self, &mut config, &patch, Target::Stored, self.now_ms())?;
                 config
@@ -265,7 +268,7 @@ impl Service {
             }
         }
         *totals = Totals { endpoints, conditions_bytes };
-        let warnings = crate::request::fields::warnings(&self.event_types, &after.events, &after.conditions);
+        warnings.extend(crate::request::fields::warnings(&self.event_types, &after.events, &after.conditions));
         Ok(CheckedChange { changed: true, errors: Vec::new(), warnings })
     }
 }

@@ -63,11 +63,12 @@ pub async fn create(
     Body(create): Body<Create>,
 ) -> Result<impl IntoResponse, Problem> {
     create.import().authorize(&caller)?;
+    let warnings = create.import().warnings();
     let (endpoint, unverified) = service.create_endpoint(&workspace, &key, create).await?;
     let prefix = crate::service::path_prefix(service.public_url.as_ref());
     let location = format!("{prefix}/v1/workspaces/{}/endpoints/{}", workspace.path_segment(), endpoint.id);
     let mut created = EndpointView::with_secret(endpoint, &service);
-    created.body.add_warnings(&service.event_types);
+    created.body.add_warnings(&service.event_types, warnings);
     created.body.verification_error = unverified.map(|problem| problem.sentence().to_owned());
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], created))
 }

@@ -10,7 +10,7 @@ use recadero_core::credentials::signing::{OVERLAP_HOURS, SECRETS_MAX, Secrets, S
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::parsing::input::typed;
 use recadero_core::store::records::Config;
-use recadero_core::webhook::sign::{KeyPair, SECRET_TEXT_MAX};
+use recadero_core::webhook::sign::{KeyPair, PREFIX, SECRET_TEXT_MAX, Secret};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::create::new_secret;
@@ -130,6 +130,15 @@ impl Import<'_> {
             .with_reason(ProblemReason::AdminRequired))
     }
 
+    /// A warning for each secret that was probably damaged when it was copied.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let older = self.older_secrets.iter().map(|older| ("older_secrets", Some(older.secret.as_str())));
+        let secrets = [("secret", self.secret), ("previous_secret", self.previous_secret)].into_iter().chain(older);
+        let consequence =
+            "so the whole text is the key; unless the receiver uses exactly this key, no signature verifies";
+        secrets.filter_map(|(field, text)| Some(format!("{field} {}, {consequence}", likely_slip(text?)?))).collect()
+    }
+
     /// Sets the external id and the keys of a configuration. `version` is that of the configuration with the change. A
     /// configuration without a secret gets a random one, unless one is imported.
     pub(super) fn apply(&self, config: &mut Config, version: u64, now_ms: u64) -> Result<(), Problem> {
@@ -199,6 +208,23 @@ fn secret(field: &str, text: &str) -> Result<String, Problem> {
         false => {
             Err(Problem::with_field(Code::InvalidBody, field, format!("must have 1 to {SECRET_TEXT_MAX} characters")))
         }
+    }
+}
+
+/// What looks like a slip in a secret. Each of these keeps it from being decoded.
+fn likely_slip(text: &str) -> Option<&'static str> {
+    if Secret::is_standard(text) {
+        None
+    } else if typed::trim(text) != text {
+        Some("begins or ends with a space, a line break or an invisible character")
+    } else if text.starts_with(PREFIX) {
+        Some("has something other than base64 after whsec_")
+    } else if text.contains(PREFIX) {
+        Some("has something before whsec_, such as a quotation mark")
+    } else if text.ends_with('=') && Secret::is_standard(&format!("{PREFIX}{text}")) {
+        Some("looks like base64, but does not begin with whsec_")
+    } else {
+        None
     }
 }
 

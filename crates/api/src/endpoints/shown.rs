@@ -261,7 +261,8 @@ impl EndpointView {
     }
 
     /// Adds the warnings for whoever has saved the endpoint.
-    pub(super) fn add_warnings(&mut self, types: &EventTypes) {
+    pub(super) fn add_warnings(&mut self, types: &EventTypes, of_import: Vec<String>) {
+        self.warnings.extend(of_import);
         self.warnings.extend(crate::request::fields::warnings(types, &self.events, &self.conditions));
     }
 

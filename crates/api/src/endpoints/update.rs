@@ -56,9 +56,10 @@ pub async fn patch(
     Body(patch): Body<Patch>,
 ) -> Result<Tagged<EndpointView>, Problem> {
     patch.import().authorize(&caller)?;
+    let warnings = patch.import().warnings();
     let endpoint = service.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?;
     let mut changed = EndpointView::tagged(endpoint, &service);
-    changed.body.add_warnings(&service.event_types);
+    changed.body.add_warnings(&service.event_types, warnings);
     Ok(changed)
 }
 
