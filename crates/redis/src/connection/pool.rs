@@ -30,6 +30,8 @@ const RECONNECT_DELAY: Duration = Duration::from_millis(100);
 /// The maximum number of borrowed connections, and how long one is kept while nobody borrows it.
 const BORROWED_MAX: usize = 16;
 const SPARE_FOR: Duration = Duration::from_secs(30);
+/// A spare connection is tested after this time, because a proxy may have closed it.
+const SPARE_TESTED_AFTER: Duration = Duration::from_secs(1);
 
 /// A fixed number of shared connections, which are used in turn. Clones share the pool.
 ///
@@ -120,11 +122,18 @@ impl ConnectionPool {
     pub async fn borrow(&self) -> Result<Borrowed<'_>> {
         let shared = &*self.shared;
         let permit = shared.borrowers.acquire().await.expect("the semaphore is never closed");
-        let spare = {
+        let mut spare = {
             let mut spare = shared.spare();
             spare.retain(|(since, connection)| since.elapsed() < SPARE_FOR && !connection.is_outdated());
             spare.pop()
         };
+        if let Some((since, connection)) = &mut spare
+            && since.elapsed() >= SPARE_TESTED_AFTER
+            && connection.is_one_server()
+            && connection.send(&redis::cmd("PING")).await.is_err()
+        {
+            spare = None;
+        }
         let connection = match spare {
             Some((_, connection)) => connection,
             None => {
