@@ -282,6 +282,7 @@ async fn the_connections_of_a_neighbour_lead_a_url_back_to_a_forbidding_address_
         statuses.extend(status(&post(&sender, &format!("http://a.example:{port}/own")).await));
     }
     assert_eq!(statuses, [403, 200, 403, 200, 200, 200, 200, 200]);
+    assert_eq!(working.connections(), 3, "one for each retry, and one for all later requests");
 }
 
 /// A host whose first address fails only the event `bad`, and whose four others always give this answer.
@@ -368,4 +369,22 @@ async fn a_410_is_doubted_where_the_failure_of_a_neighbour_has_led_a_new_url() {
     let url = format!("http://a.example:{port}/own");
     assert_failed(&post(&sender, &url).await, FailureReason::Protocol, "answered 410");
     assert_eq!(status(&post(&sender, &url).await), Some(200));
+}
+
+#[tokio::test]
+async fn endpoints_do_not_return_to_a_broken_address_however_much_time_passes() {
+    let working = Receiver::start(answering(OK)).await;
+    let port = working.address.port();
+    let broken =
+        Receiver::start_at("127.0.0.2", port, answering("HTTP/1.1 502 Bad\r\ncontent-length: 0\r\n\r\n")).await;
+    // Each of its lookups moves its clock by an hour.
+    let time = super::suspend::setup(3_600);
+    let sender = Setup { clock: time.clock.clone(), ..setup(&["127.0.0.2", "127.0.0.1"]) }.sender();
+    for _ in 0..4 {
+        for endpoint in 0..12 {
+            post(&sender, &format!("http://a.example:{port}/{endpoint}")).await;
+        }
+        time.lookup.lookup("a.example").await.unwrap();
+    }
+    assert_eq!((broken.requests().len(), working.requests().len()), (12, 36));
 }

@@ -40,7 +40,7 @@ impl Lookup for SuspendedDuringLookup {
     }
 }
 
-fn setup(seconds: u64) -> Setup {
+pub fn setup(seconds: u64) -> Setup {
     let suspended = SuspendedDuringLookup { now: Arc::default(), seconds };
     Setup { clock: Clock::new(suspended.clone()), ..Setup::with_lookup(suspended) }
 }

@@ -4,7 +4,10 @@
 //!
 //! Rejected: reqwest. It cannot offer `h2` only as a fallback, or `CONNECT` to an address while TLS checks the name.
 
+use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::pin::Pin;
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use http::{HeaderMap, Method, Response, Uri};
@@ -12,6 +15,7 @@ use hyper::body::Incoming;
 use hyper::rt::{Sleep, Timer};
 use hyper_util::client::legacy;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
+use lru::LruCache;
 use recadero_core::webhook::IDLE_MAX;
 use recadero_core::webhook::challenge::WEBHOOK_CHALLENGE;
 use recadero_core::webhook::header_names::LOWER_CASE;
@@ -26,6 +30,9 @@ use crate::route::Route;
 /// How many idle connections to one host are kept. Many endpoints share the host of an automation service, and an append
 /// starts hundreds of their lanes at once. With fewer connections, most of each wave would need a TLS handshake.
 const IDLE_PER_HOST_MAX: usize = 1024;
+
+/// How many addresses have a pool of their own.
+const ADDRESS_POOLS_MAX: NonZeroUsize = NonZeroUsize::new(1024).expect("it is not 0");
 
 /// How often the pool frees the memory of closed connections.
 const CLEAN_UP_EVERY: Duration = Duration::from_secs(4);
@@ -51,6 +58,8 @@ const HTTP2_HEADER_BYTES_MAX: u32 = 16 * 1024;
 pub enum Connections {
     /// An idle connection of the pool, or a new one, which is then added to the pool.
     Pooled,
+    /// The same in a separate pool, for the requests that dial this address first.
+    PooledAt(IpAddr),
     /// A new connection for this request only.
     New,
 }
@@ -59,6 +68,9 @@ pub enum Connections {
 pub struct Client {
     pooled: legacy::Client<Connector, RequestBody>,
     new: legacy::Client<Connector, RequestBody>,
+    by_address: Mutex<LruCache<IpAddr, legacy::Client<Connector, RequestBody>>>,
+    builder: legacy::Builder,
+    connector: Connector,
     header_case: HeaderCase,
 }
 
@@ -84,8 +96,9 @@ impl Client {
             .http2_keep_alive_interval(HTTP2_PING_EVERY)
             .http2_keep_alive_timeout(timeout);
         let pooled = builder.build(connector.clone());
-        let new = builder.pool_max_idle_per_host(0).build(connector);
-        Self { pooled, new, header_case: header_case(&[]) }
+        let new = builder.clone().pool_max_idle_per_host(0).build(connector.clone());
+        let by_address = Mutex::new(LruCache::sparse(ADDRESS_POOLS_MAX));
+        Self { pooled, new, by_address, builder, connector, header_case: header_case(&[]) }
     }
 
     /// Also sends these header names as they are written.
@@ -105,11 +118,15 @@ impl Client {
         connections: Connections,
     ) -> Result<Response<Incoming>, SendError> {
         self.header_case.apply(&mut post);
-        let client = match connections {
-            Connections::Pooled => &self.pooled,
-            Connections::New => &self.new,
+        let response = match connections {
+            Connections::Pooled => self.pooled.request(post),
+            Connections::PooledAt(address) => {
+                let mut pools = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+                pools.get_or_insert(address, || self.builder.build(self.connector.clone())).request(post)
+            }
+            Connections::New => self.new.request(post),
         };
-        Ok(client.request(post).await?)
+        Ok(response.await?)
     }
 }
 

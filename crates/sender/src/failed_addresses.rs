@@ -3,6 +3,9 @@
 //! A URL's *home* is the address that delivered last. After a failure at any other address, the next request returns home.
 //! Otherwise it goes to the address with the lowest penalty, which grows with each failure since the last delivery.
 //!
+//! A URL that has left an address stays away until its new home fails. Rejected: trying the address again after some time.
+//! If it is broken for good, those attempts use up the error quota of a workspace with many endpoints.
+//!
 //! This is kept per workspace and URL. Many customers can share a host, and the errors of one must not steer the others.
 //!
 //! A 4xx other than 403, 404 or 421 does not move a URL away from home. An event's third, fifth and later odd attempts
@@ -15,20 +18,16 @@
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use lru::LruCache;
 use recadero_core::ids::WorkspaceId;
 use url::Url;
 
+use crate::client::Connections;
 use crate::resolve::ADDRESSES_MAX;
 
 /// How many URLs are remembered with their failures, and how many with their home.
 const URLS_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
-
-/// For how long a URL that works again avoids an address after its failure. An address that stays broken costs a failed
-/// attempt in each such period.
-const AVOIDED_FOR: Duration = Duration::from_secs(10 * 60);
 
 /// An error often passes. An alternative that refuses us, as an allow list or a default virtual host does, will probably do
 /// so again. It misses its next chance, so that an event's last retry is not spent on it.
@@ -58,8 +57,6 @@ pub struct Failures {
 #[derive(Clone)]
 struct FailedAddress {
     address: IpAddr,
-    /// In monotonic time.
-    failed_at: Duration,
     penalty: u32,
     status: Option<u16>,
     is_refusal: bool,
@@ -74,11 +71,10 @@ impl Default for FailedAddresses {
 }
 
 impl FailedAddresses {
-    /// The recent failures of a URL. The request after a failure always learns of it, however long its retry delay is.
-    pub fn of(&self, target: &Target, now: Duration) -> Option<Failures> {
+    /// The failures of a URL at addresses that have not delivered since.
+    pub fn of(&self, target: &Target) -> Option<Failures> {
         let mut urls = self.lock();
-        let failures = urls.failures.peek_mut(target)?;
-        failures.addresses.retain(|failed| failed.penalty > 0 || now < failed.failed_at + AVOIDED_FOR);
+        let failures = urls.failures.get(target)?;
         if failures.addresses.is_empty() {
             urls.failures.pop(target);
             return None;
@@ -99,7 +95,7 @@ impl FailedAddresses {
     }
 
     /// Records a status that the endpoint does not accept, or a missing response. Returns whether the address is avoided.
-    pub fn record_failure(&self, target: Target, address: IpAddr, status: Option<u16>, now: Duration) -> bool {
+    pub fn record_failure(&self, target: Target, address: IpAddr, status: Option<u16>) -> bool {
         let mut urls = self.lock();
         let known = urls.failures.peek(&target);
         let home = known.map_or_else(|| urls.homes.peek(&target).copied(), |failures| failures.home);
@@ -115,7 +111,7 @@ impl FailedAddresses {
         };
         let failures =
             urls.failures.get_or_insert_mut(target, || Failures { home, addresses: Vec::new(), must_go_home: false });
-        failures.add(address, status, is_refusal, now);
+        failures.add(address, status, is_refusal);
         true
     }
 
@@ -165,9 +161,15 @@ impl Failures {
         });
     }
 
-    /// Whether the pool, which knows only hosts, would probably lead to an avoided address.
-    pub fn needs_new_connection(&self) -> bool {
-        self.addresses.iter().any(|failed| failed.penalty > 0 || failed.is_in_pool)
+    /// The connections for the next request. The shared pool knows only hosts, so it may lead to an avoided address.
+    pub fn connections(&self) -> Connections {
+        if self.addresses.iter().any(|failed| failed.penalty > 0) {
+            return Connections::New;
+        }
+        match self.home {
+            Some(home) if self.addresses.iter().any(|failed| failed.is_in_pool) => Connections::PooledAt(home),
+            _ => Connections::Pooled,
+        }
     }
 
     /// Without a known delivery: if one address refuses us, another that has only had an error is the best guess.
@@ -178,10 +180,10 @@ impl Failures {
         self.addresses.iter().find(|failed| !failed.is_refusal).map(|failed| failed.address)
     }
 
-    fn add(&mut self, address: IpAddr, status: Option<u16>, is_refusal: bool, now: Duration) {
+    fn add(&mut self, address: IpAddr, status: Option<u16>, is_refusal: bool) {
         let penalty = if is_refusal { REFUSAL_PENALTY } else { ERROR_PENALTY };
-        let mut failed = FailedAddress { address, failed_at: now, penalty, status, is_refusal, is_in_pool: false };
-        let has_used_pool = !self.needs_new_connection();
+        let mut failed = FailedAddress { address, penalty, status, is_refusal, is_in_pool: false };
+        let has_used_pool = self.connections() == Connections::Pooled;
         if let Some(index) = self.index_of(address) {
             let earlier = self.addresses.remove(index);
             failed.penalty = earlier.penalty.saturating_add(penalty);
@@ -201,37 +203,30 @@ impl Failures {
 mod tests {
     use super::*;
 
-    /// Sends a request for each status, at these seconds, to the first of so many addresses. Returns their numbers.
-    fn addresses_at(count: u8, requests: &[(u64, u16)]) -> Vec<u8> {
+    /// Sends a request for each status to the first of so many addresses. Returns their numbers.
+    fn addresses(count: u8, statuses: &[u16]) -> Vec<u8> {
         let known = FailedAddresses::default();
         let target = (WorkspaceId::trusted("w"), Arc::new(Url::parse("https://a.example").unwrap()));
-        let send = |(seconds, status): &(u64, u16)| {
-            let now = Duration::from_secs(*seconds);
+        let send = |status: &u16| {
             let mut addresses = Vec::from_iter((1..=count).map(|number| IpAddr::from([1, 1, 1, number])));
-            if let Some(failures) = known.of(&target, now) {
+            if let Some(failures) = known.of(&target) {
                 failures.sort(&mut addresses);
             }
             if *status == 200 {
                 known.record_delivery(target.clone(), addresses[0]);
             } else {
-                known.record_failure(target.clone(), addresses[0], Some(*status), now);
+                known.record_failure(target.clone(), addresses[0], Some(*status));
             }
             let IpAddr::V4(address) = addresses[0] else { unreachable!() };
             address.octets()[3]
         };
-        requests.iter().map(send).collect()
-    }
-
-    fn addresses(count: u8, statuses: &[u16]) -> Vec<u8> {
-        addresses_at(count, &Vec::from_iter(statuses.iter().map(|status| (0, *status))))
+        statuses.iter().map(send).collect()
     }
 
     #[test]
-    fn an_address_is_avoided_for_ten_minutes_or_until_the_retry() {
-        assert_eq!(addresses_at(4, &[(0, 502), (30, 200), (599, 200), (600, 200)]), [1, 2, 2, 1]);
-        assert_eq!(addresses_at(4, &[(0, 502), (3_600, 200), (3_601, 200)]), [1, 2, 1]);
-        let later_failures = [(0, 502), (30, 200), (500, 502), (530, 200), (700, 502), (730, 200)];
-        assert_eq!(addresses_at(4, &later_failures), [1, 2, 2, 3, 3, 1]);
+    fn a_url_stays_with_the_address_that_delivers_until_that_fails() {
+        assert_eq!(addresses(2, &[502, 200, 200, 502, 200, 200]), [1, 2, 2, 2, 1, 1]);
+        assert_eq!(addresses(4, &[502, 200, 502, 200, 502, 200]), [1, 2, 2, 3, 3, 4]);
     }
 
     #[test]
@@ -253,12 +248,12 @@ mod tests {
         let known = FailedAddresses::default();
         let target = (WorkspaceId::trusted("w"), Arc::new(Url::parse("https://a.example").unwrap()));
         let [home, other] = [1, 2].map(|number| IpAddr::from([1, 1, 1, number]));
-        let doubts = |address| known.doubts_gone(&target, known.of(&target, Duration::ZERO).as_ref(), address, false);
+        let doubts = |address| known.doubts_gone(&target, known.of(&target).as_ref(), address, false);
         assert!(!doubts(other));
         for _ in 0..2 {
             known.record_delivery(target.clone(), home);
             assert!(doubts(other) && !doubts(home));
-            known.record_failure(target.clone(), other, Some(410), Duration::ZERO);
+            known.record_failure(target.clone(), other, Some(410));
             assert!(!doubts(other));
         }
     }

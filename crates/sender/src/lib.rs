@@ -367,9 +367,9 @@ impl HttpSender {
         transport: &mut Transport,
     ) -> Result<RequestResult, Shortage> {
         let target = (request.workspace.clone(), request.url.clone());
-        if let Some(failures) = self.failed_addresses.of(&target, limit.started_at) {
-            if failures.needs_new_connection() {
-                connections = Connections::New;
+        if let Some(failures) = self.failed_addresses.of(&target) {
+            if connections == Connections::Pooled {
+                connections = failures.connections();
             }
             let attempt = request.headers.get(X_WEBHOOK_ATTEMPT).and_then(|it| it.to_str().ok()?.parse().ok());
             context.failures.get_or_init(|| failures.for_attempt(attempt.unwrap_or(1)));
@@ -476,7 +476,7 @@ impl HttpSender {
             self.failed_addresses.record_delivery(target, address);
             return result;
         }
-        if self.failed_addresses.record_failure(target.clone(), address, status, self.clock.monotonic())
+        if self.failed_addresses.record_failure(target.clone(), address, status)
             && let Some(lifetime) = lifetime
         {
             lifetime.retire();
