@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use recadero::deliver::send::EgressProxy;
 use recadero::webhook::Sender as _;
-use recadero_core::attempts::egress::Stage;
 use recadero_core::attempts::egress::witnesses::{Origin, Witness};
+use recadero_core::attempts::egress::{Cause, Stage};
 use recadero_core::ids::WorkspaceId;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 
 use super::receiver_fixture::{Receiver, Tls, answering, write};
-use super::{Setup, post, resolving_to, status};
+use super::{FixedLookup, Setup, post, resolving_to, status};
 
 const OK: &str = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
 const OPENED: &str = "HTTP/1.1 200 Connection established\r\n\r\n";
@@ -80,4 +80,6 @@ async fn a_control_completes_the_handshake_and_closes_in_order() {
     tokio::time::timeout(super::ENDS_WITHIN, receiver.all_ended(2)).await.expect("both are closed");
     assert_eq!(receiver.requests(), ["Ok(0)"; 2]);
     assert_eq!(untrusting.control(&witness, Stage::Connect).await.unwrap().0.fault, None, "TLS is a later stage");
+    let unknown = Setup::with_lookup(FixedLookup(Vec::new())).sender().control(&witness, Stage::Connect).await;
+    assert_eq!(unknown.unwrap().0.fault.map(|fault| fault.cause), Some(Cause::UnknownName));
 }

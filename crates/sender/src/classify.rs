@@ -44,7 +44,11 @@ pub fn cause_of(error: &(dyn Error + 'static)) -> Cause {
         (Some(_), _) | (_, Some(io::ErrorKind::ConnectionRefused)) => Cause::Refused,
         (_, Some(io::ErrorKind::TimedOut)) => Cause::NoAnswer,
         _ if find_cause::<ConnectTimeout>(error).is_some() => Cause::NoAnswer,
-        _ => Cause::Error,
+        _ => match find_cause(error) {
+            Some(ResolveError::NoAddress) => Cause::UnknownName,
+            Some(ResolveError::Unresolved(error)) if error.kind() == io::ErrorKind::NotFound => Cause::UnknownName,
+            _ => Cause::Error,
+        },
     }
 }
 

@@ -13,7 +13,7 @@
 //! The failure is the receiver's if two hosts pass, or if fewer than three fail. Otherwise it is ours, and the attempt
 //! is postponed without using a retry or the quota. All hosts of one workspace count as one, and so does a host that
 //! several share. Only comparable hosts count: a private address says nothing about public ones, and another port
-//! usually nothing about port 443.
+//! usually nothing about port 443. A name that does not exist says nothing about the stages after the lookup.
 //!
 //! Some cases cannot be decided:
 //!
@@ -106,12 +106,14 @@ pub enum Cause {
     Refused,
     /// The proxy has answered 407.
     Unauthorized,
+    /// The name servers have answered that the name does not exist, or has no address.
+    UnknownName,
     /// Any other error, such as `SERVFAIL`, a missing route or an invalid certificate.
     Error,
 }
 
 impl Cause {
-    /// All values.
+    /// One value for each name on the wire.
     pub const ALL: [Self; 4] = [Self::NoAnswer, Self::Refused, Self::Unauthorized, Self::Error];
 
     /// The name on the wire.
@@ -120,7 +122,7 @@ impl Cause {
             Self::NoAnswer => "no_answer",
             Self::Refused => "refused",
             Self::Unauthorized => "unauthorized",
-            Self::Error => "error",
+            Self::UnknownName | Self::Error => "error",
         }
     }
 }
@@ -176,7 +178,9 @@ impl Suspicion {
     pub fn of(fault: Fault, network: Option<Network>, port: Port) -> Self {
         match fault.cause {
             Cause::Unauthorized => Self::ProxyCredentials,
-            Cause::NoAnswer | Cause::Refused | Cause::Error => Self::Stage(fault.stage, network, port),
+            Cause::NoAnswer | Cause::Refused | Cause::UnknownName | Cause::Error => {
+                Self::Stage(fault.stage, network, port)
+            }
         }
     }
 

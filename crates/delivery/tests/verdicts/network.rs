@@ -18,7 +18,8 @@ use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::{Request, Sender};
 use tokio::time::{Instant, sleep};
 
-pub const NAME_GONE: Fault = Fault { stage: Stage::Lookup, cause: Cause::Error };
+pub const NAME_GONE: Fault = Fault { stage: Stage::Lookup, cause: Cause::UnknownName };
+pub const SERVFAIL: Fault = Fault { stage: Stage::Lookup, cause: Cause::Error };
 pub const REFUSED: Fault = Fault { stage: Stage::Connect, cause: Cause::Refused };
 pub const SILENT: Fault = Fault { stage: Stage::Connect, cause: Cause::NoAnswer };
 pub const BAD_CERTIFICATE: Fault = Fault { stage: Stage::Tls, cause: Cause::Error };

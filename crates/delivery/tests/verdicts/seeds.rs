@@ -14,7 +14,7 @@ use recadero_core::attempts::egress::Fault;
 use recadero_core::settings::policy::Policy;
 
 use crate::installation::{Customer, Installation, wait};
-use crate::network::{BAD_CERTIFICATE, NAME_GONE, REFUSED, SILENT};
+use crate::network::{BAD_CERTIFICATE, NAME_GONE, REFUSED, SERVFAIL, SILENT};
 
 /// The number of workspaces of each seed, in rotation.
 const SIZES: [usize; 20] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 14, 16, 20, 25, 30, 50, 100, 200, 1_000];
@@ -87,6 +87,24 @@ impl History {
         Self { deliverers: random.random_range(1..=2), random, installation, customers, typos_excused: 0 }
     }
 
+    /// A few customers with this fate, and up to twelve abandoned endpoints whose names do not exist. Both have worked once.
+    async fn pilot(seed: u64, fate: Fate, count: u64) -> Self {
+        let installation = Installation::new(seed, Policy::default());
+        let mut customers = Vec::new();
+        for number in 0..count + 2 + seed % 11 {
+            let customer = installation.add_customer(&format!("own{number}.test")).await;
+            customers.push((customer, if number < count { fate } else { Fate::Abandoned }));
+        }
+        let random = StdRng::seed_from_u64(seed);
+        let mut history = Self { random, installation, customers, deliverers: 1, typos_excused: 0 };
+        history.warm_up().await;
+        for customer in history.with(&[Fate::Abandoned]) {
+            history.installation.network.state().host(&customer.host).fault = Some(NAME_GONE);
+        }
+        history.maybe_restart().await;
+        history
+    }
+
     fn with(&self, fates: &[Fate]) -> Vec<Customer> {
         self.customers.iter().filter(|(_, fate)| fates.contains(fate)).map(|(customer, _)| customer.clone()).collect()
     }
@@ -156,7 +174,7 @@ impl History {
         network.outage = match outage {
             Outage::Absent => None,
             Outage::Total | Outage::Returning | Outage::SparesOneHost => Some((fault, 1.0)),
-            Outage::WarmCache => Some((NAME_GONE, 1.0)),
+            Outage::WarmCache => Some((SERVFAIL, 1.0)),
             Outage::Lossy(share) => Some((fault, share)),
         };
     }
@@ -267,4 +285,29 @@ async fn a_network_that_loses_connections_at_random_disables_few_working_endpoin
         let counts = measure(Outage::Lossy(share), 3).await;
         assert!(counts.working_disabled * 20 <= counts.working, "{counts:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_unknown_names_of_a_pilot_neither_fake_an_outage_nor_hide_one() {
+    let mut counts = Counts::default();
+    for seed in 0..33 {
+        let fault = [REFUSED, SILENT, BAD_CERTIFICATE][seed as usize % 3];
+        for (fate, count) in [(Fate::Dies, 1 + seed % 2), (Fate::Works, 3)] {
+            let mut history = History::pilot(seed, fate, count).await;
+            if fate == Fate::Works {
+                history.installation.network.state().outage = Some((fault, 1.0));
+            }
+            for customer in history.with(&[Fate::Dies]) {
+                history.installation.network.state().host(&customer.host).fault = Some(fault);
+            }
+            history.publish(&[fate], 40).await;
+            wait(250).await;
+            history.begin(Outage::Absent);
+            wait(250).await;
+            history.count(&mut counts).await;
+            history.installation.restart(0).await;
+        }
+    }
+    println!("pilots: {counts:?}");
+    assert_eq!([counts.working_disabled, counts.dead_not_disabled, counts.alerts], [0; 3]);
 }

@@ -6,7 +6,7 @@ use recadero_core::attempts::egress::Fault;
 use recadero_core::settings::policy::Policy;
 
 use crate::installation::{Customer, Installation, wait};
-use crate::network::{NAME_GONE, REFUSED, SILENT};
+use crate::network::{NAME_GONE, REFUSED, SERVFAIL, SILENT};
 
 async fn start(policy: Policy, deliverers: usize) -> Installation {
     let mut installation = Installation::new(0, policy);
@@ -219,4 +219,18 @@ async fn in_a_total_outage_the_intake_waits_although_most_workspaces_have_had_no
     installation.network.state().outage = None;
     wait(60).await;
     assert_eq!(deliveries(&installation), 10 + stored);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lookup_that_fails_is_evidence_about_connecting_and_an_unknown_name_is_not() {
+    for (fault, is_outage) in [(NAME_GONE, false), (SERVFAIL, true)] {
+        let installation = start(Policy::default(), 1).await;
+        let customer = served(&installation, "customer", 1, 1).await;
+        kill(&installation, &served(&installation, "unused", 2, 2).await, fault);
+        kill(&installation, &customer, REFUSED);
+        publish(&installation, &customer).await;
+        wait(210).await;
+        assert_eq!(installation.has_outage(), is_outage, "{fault:?}");
+        assert_eq!(installation.is_disabled(&customer[0]).await, !is_outage, "{fault:?}");
+    }
 }

@@ -21,7 +21,8 @@ impl EgressMetrics {
         for stage in Stage::ALL {
             for cause in Cause::ALL {
                 let labels = [stage.shortage().as_str(), stage.as_str(), cause.as_str()];
-                self.0.with_label_values(&labels).set(faults.contains(&Fault { stage, cause }).into());
+                let is_present = faults.iter().any(|it| it.stage == stage && it.cause.as_str() == cause.as_str());
+                self.0.with_label_values(&labels).set(is_present.into());
             }
         }
     }

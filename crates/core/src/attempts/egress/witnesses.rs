@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use url::{Host, Url};
 
-use super::{Fault, Network, Port, Stage, Suspicion, Verdict};
+use super::{Cause, Fault, Network, Port, Stage, Suspicion, Verdict};
 use crate::ids::{EndpointId, WorkspaceId};
 use crate::process::clock::HOUR_MS;
 
@@ -311,7 +311,10 @@ impl Results {
             return if self.passed.is_empty() { Verdict::NoEvidence } else { Verdict::Theirs };
         }
         let shows_outage = if self.passed.is_empty() {
-            has_votes(self.failed.iter().map(|failed| &failed.known), Vote::Weak, now_ms)
+            let is_about_lookups = suspicion.stage() == Stage::Lookup;
+            let telling =
+                self.failed.iter().filter(|failed| is_about_lookups || failed.fault.cause != Cause::UnknownName);
+            has_votes(telling.map(|failed| &failed.known), Vote::Weak, now_ms)
         } else {
             let at_stage = self.failed.iter().filter(|failed| failed.fault.stage == suspicion.stage());
             has_votes(at_stage.map(|failed| &failed.known), Vote::Full, now_ms)
