@@ -18,8 +18,9 @@ const DEFAULT_ADDRESS: &str = "0.0.0.0:9464";
 
 /// Check whether a running process is ready
 ///
-/// Prints `ready`, or fails and prints what is missing. With `--live`, it only checks that the process responds, whatever
-/// the state of RabbitMQ and Redis. Use that to decide whether to restart a container.
+/// Prints `ready` and a line for each thing that is degraded, or fails and prints what is missing. With `--live`, it only
+/// checks that the process responds, whatever the state of RabbitMQ and Redis. Use that to decide whether to restart a
+/// container.
 #[derive(clap::Args, Clone)]
 pub struct Options {
     /// The value of --ops-addr that the process runs with
@@ -35,6 +36,8 @@ pub struct Options {
 struct Readiness {
     ready: bool,
     missing: Vec<Missing>,
+    #[serde(default)]
+    degraded: Vec<Missing>,
 }
 
 #[derive(Deserialize)]
@@ -61,14 +64,20 @@ pub fn run(options: Options) -> anyhow::Result<()> {
             return Ok(());
         }
         let readiness = serde_json::from_slice(&response.bytes().await?);
-        let Readiness { ready, missing } =
+        let Readiness { ready, missing, degraded } =
             readiness.with_context(|| format!("the server at {address} is not recadero"))?;
         if !ready {
-            let missing: Vec<_> =
-                missing.iter().map(|missing| format!("{}: {}", missing.what, missing.detail)).collect();
+            let missing: Vec<_> = missing
+                .iter()
+                .chain(&degraded)
+                .map(|missing| format!("{}: {}", missing.what, missing.detail))
+                .collect();
             bail!("not ready; {}", missing.join("; "));
         }
         println!("ready");
+        for Missing { what, detail } in degraded {
+            println!("degraded: {what}: {detail}");
+        }
         Ok(())
     })
 }

@@ -40,6 +40,8 @@ struct HealthState {
     broker: Connection,
     /// Why rejected messages cannot be published, if that fails.
     rejects: Option<String>,
+    /// Why the store does not accept events, if it does not.
+    intake: Option<String>,
     /// How many partitions the last poll has passed over.
     failed_partitions: usize,
     is_data_lost: bool,
@@ -72,6 +74,7 @@ pub struct Missing {
     /// - `store` or `broker`: there is no connection.
     /// - `service`: the process is shutting down.
     /// - `rejected`: messages cannot be published to `recadero.rejected`.
+    /// - `intake`: the store does not accept events, for example because it is full.
     /// - `partitions`: some partitions of the store are damaged or down.
     /// - `data`: the store has lost its data. The process stays ready, so that administrators reach the API.
     pub what: &'static str,
@@ -139,7 +142,9 @@ impl Health {
                 state.failed_partitions
             ),
         });
-        Readiness { ready: missing.is_empty(), missing, degraded: degraded.chain(lost).chain(partitions).collect() }
+        let intake = state.intake.clone().map(|detail| Missing { what: "intake", needed_by: vec!["router"], detail });
+        let degraded = degraded.chain(lost).chain(partitions).chain(intake).collect();
+        Readiness { ready: missing.is_empty(), missing, degraded }
     }
 
     /// Whether one role can do its work. What only other roles lack is listed as degraded. For a role that the process
@@ -170,6 +175,10 @@ impl Sink for Health {
             TelemetryEvent::Store { connected, detail } => self.state().store = connection(connected, detail),
             TelemetryEvent::Broker { connected, detail } => self.state().broker = connection(connected, detail),
             TelemetryEvent::RejectsHeld { detail, .. } => self.state().rejects = detail.map(str::to_owned),
+            TelemetryEvent::Intake { is_running: true, .. } => self.state().intake = None,
+            TelemetryEvent::Intake { detail, .. } => {
+                self.state().intake = Some(detail.unwrap_or("events stay in RabbitMQ").to_owned());
+            }
             TelemetryEvent::PartitionsPolled { failed } => self.state().failed_partitions = *failed,
             TelemetryEvent::DataLost { loss } => self.state().is_data_lost = loss.is_some(),
             _ => {}
