@@ -132,6 +132,16 @@ services:
       recadero: {condition: service_healthy}
       receiver: {condition: service_started}
 
+  # `docker compose up --wait` fails if a service exits, unless another one waits for exactly that.
+  demo-ready:
+    profiles: [demo, ""]
+    restart: unless-stopped
+    image: curlimages/curl:8.10.1
+    entrypoint: [tail, -f, /dev/null]
+    init: true
+    depends_on:
+      demo: {condition: service_completed_successfully}
+
   prometheus:
     profiles: [observability, ""]
     restart: unless-stopped

@@ -28,7 +28,7 @@ use url::Url;
 use self::forward::Forwarder;
 use self::output::{Format, Received};
 use super::client::{Client, api_url};
-use crate::command::{Style, UsageError};
+use crate::command::{Style, UsageError, stop_on_signals};
 use crate::config::{parse_duration, parse_signature};
 use crate::input::flags::{self, ApiToken, Cleaned};
 use crate::printing::until_closed;
@@ -196,16 +196,17 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         return super::block_on(follow::run(Client::new(url, ApiToken::parse(&token)?)?, workspace, listener));
     }
     super::block_on(async {
+        // The first process of a container ignores the signals for which it has no handler.
+        let stop = stop_on_signals()?;
         let socket = TcpListener::bind(options.addr).await.with_context(|| format!("--addr {}", options.addr))?;
         eprintln!("listening on http://{} ({mode}); press Ctrl-C to stop", socket.local_addr()?);
         let layer = DefaultBodyLimit::max(BODY_BYTES_MAX);
         let app = Router::new().fallback(receive).layer(layer).with_state(Arc::new(listener));
         axum::serve(socket, app)
-            .with_graceful_shutdown(async {
-                // If the handler cannot be installed, Ctrl-C still ends the process.
+            .with_graceful_shutdown(async move {
                 tokio::select! {
                     biased;
-                    Ok(()) = tokio::signal::ctrl_c() => {}
+                    () = stop.cancelled() => {}
                     () = until_closed() => {}
                 }
             })

@@ -181,3 +181,10 @@ async fn only_valid_batches_are_printed_by_member_and_without_control_characters
         listener.until_printed(printed).await;
     }
 }
+
+#[tokio::test]
+async fn sigterm_ends_the_listener_cleanly() {
+    let mut process = Process::start(&["listen", "--addr", "127.0.0.1:0"], &[]);
+    until("it listens", TIMEOUT, async || process.log().contains("listening on")).await;
+    assert_eq!(process.term(TIMEOUT).await, 0);
+}

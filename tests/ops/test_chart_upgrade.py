@@ -1,5 +1,6 @@
 """Upgrades of the chart: the values of earlier releases, and the Job for the migration."""
 
+import re
 import shutil
 import tempfile
 import unittest
@@ -9,7 +10,7 @@ import helm_python as helm
 import yaml
 
 from chart import GOOD, Loader, chart, environment, kind, one, pods, values_of
-from project import CHART, TOP, alerts, load
+from project import CHART, TOP, alerts, load, read
 
 MINIMAL = values_of("good-minimal")
 
@@ -199,3 +200,17 @@ class Migration(unittest.TestCase):
 
 if __name__ == "__main__":
     unittest.main()
+
+
+class InACluster(unittest.TestCase):
+    def test_every_job_is_deleted_some_time_after_its_end(self):
+        objects, _ = upgrade(values_of("good-topology-user") | {"migration": {"enabled": True}}, check="upgrade")
+        self.assertEqual([job["spec"].get("ttlSecondsAfterFinished") for job in kind(objects, "Job")], [3600] * 3)
+
+    def test_the_readme_deletes_the_test_pod_and_allows_the_pods_of_a_receiver(self):
+        readme = read("helm/recadero/README.md")
+        values = yaml.safe_load(re.search(r"```yaml\n(networkPolicy:\n  extraEgress:.*?)```", readme, re.S)[1])
+        objects, _ = upgrade(MINIMAL | values)
+        rules = [rule for policy in kind(objects, "NetworkPolicy") for rule in policy["spec"].get("egress", [])]
+        self.assertIn(values["networkPolicy"]["extraEgress"][0], rules)
+        self.assertIn("kubectl delete pod " + one(objects, "Pod")["metadata"]["name"].replace("demo", "hooks"), readme)

@@ -63,6 +63,11 @@ class Compose(unittest.TestCase):
             # The service `demo` creates an endpoint and exits.
             self.assertEqual(service.get("restart"), None if name == "demo" else "unless-stopped", name)
 
+    def test_up_with_wait_expects_the_end_of_the_demo(self):
+        waiting = COMPOSE["demo-ready"]
+        self.assertEqual(waiting["depends_on"], {"demo": {"condition": "service_completed_successfully"}})
+        self.assertEqual(waiting["profiles"], COMPOSE["demo"]["profiles"])
+
     def test_recadero_can_be_scaled_behind_one_port(self):
         self.assertNotIn("ports", COMPOSE["recadero"])
         self.assertEqual(COMPOSE["gateway"]["ports"], ["127.0.0.1:8080:8080"])

@@ -26,6 +26,8 @@ spec:
   backoffLimit: 0
   # Less than Helm waits, for a pod that cannot start because its image or a Secret is missing.
   activeDeadlineSeconds: 240
+  # `helm uninstall` does not delete hooks.
+  ttlSecondsAfterFinished: 3600
   template:
     metadata:
       {{- include "recadero.podMetadata" $context | nindent 6 }}

@@ -15,11 +15,13 @@ metadata:
     # A hook after the upgrade would wait for pods that cannot start without the migration. The ConfigMap and the Secret are
     # those of the previous upgrade.
     helm.sh/hook: pre-upgrade
-    # The Job stays, so that its log can be read.
+    # The Job stays for an hour, so that its log can be read.
     helm.sh/hook-delete-policy: before-hook-creation
 spec:
   # Old pods may still be stopping. A migration that was interrupted continues.
   backoffLimit: 3
+  # `helm uninstall` does not delete hooks.
+  ttlSecondsAfterFinished: 3600
   template:
     metadata:
       # The NetworkPolicy also applies to this pod. Its component keeps it out of the Service of the API.

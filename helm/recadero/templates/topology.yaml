@@ -72,6 +72,8 @@ spec:
   # RabbitMQ may still be starting.
   backoffLimit: 10
   activeDeadlineSeconds: 600
+  # `helm uninstall` does not delete hooks.
+  ttlSecondsAfterFinished: 3600
   template:
     metadata:
       # The NetworkPolicy also applies to this pod. Its component keeps it out of the Service of the API.

@@ -1,5 +1,6 @@
 {{- include "recadero.completeValues" . -}}
 {{- /* Runs with the options, settings and NetworkPolicy of the service's pods. */}}
+{{- /* With the policy hook-succeeded, `helm test --logs` would fail: Helm 3 deletes the pod before it reads the log. */}}
 {{- $context := dict "root" . "values" .Values "component" "test" }}
 {{- $roles := list }}
 {{- range include "recadero.workloads" . | fromJson }}{{ $roles = append $roles .roles }}{{ end }}
