@@ -5,6 +5,8 @@ mod amqp_1_0;
 mod buckets;
 mod commands;
 mod forwarding;
+mod proxies;
+mod silent_mistakes;
 mod variables;
 
 /// With these variables, a process finds no CA certificates.

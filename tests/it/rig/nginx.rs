@@ -1,4 +1,4 @@
-//! An nginx in front of a receiver.
+//! An nginx in front of a receiver, or of Recadero.
 
 use std::fs;
 
@@ -17,13 +17,18 @@ pub struct Nginx {
 impl Nginx {
     /// Starts it with these directives for its server.
     pub async fn start(directives: &str) -> Self {
+        Self::start_with("", directives).await
+    }
+
+    /// The same, with blocks beside the server.
+    pub async fn start_with(upstreams: &str, directives: &str) -> Self {
         guard::require_servers();
         let port = Port::take();
         let directory = tempfile::tempdir().unwrap().keep();
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|it| format!("{it}_temp_path {it};"));
         let configuration = format!(
             "daemon off; master_process off; pid nginx.pid; events {{}}
-             http {{ access_log log; {} server {{ listen 127.0.0.1:{}; {directives} }} }}",
+             http {{ access_log log; {} {upstreams} server {{ listen 127.0.0.1:{}; {directives} }} }}",
             temporary.concat(),
             port.number()
         );
