@@ -56,7 +56,7 @@ pub enum Op {
     /// Sets the clock ahead or back by this many milliseconds.
     StepClock(i64),
     Maintain(Partition),
-    /// Only what is due, in a partition with these workspaces. Rows may be as old as this afterwards.
+    /// Only what is due, in a partition with these workspaces. The duration is the age limit of logs.
     MaintainDue(Partition, Vec<WorkspaceId>, Duration),
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
