@@ -196,6 +196,10 @@ impl Witnesses {
         let mut panel = unrelated(candidates.iter().copied(), LIKELY_MAX);
         let fails_alike = |known: &KnownWitness| known.failure.is_some_and(|(_, stage)| stage == suspicion.stage());
         candidates.sort_by_key(|known| Reverse((known.vote(now_ms), fails_alike(known), known.witness.worked_ms)));
+        if suspicion.stage() != Stage::Lookup {
+            // Abandoned names may have the best votes, but would only take the places of hosts that can show the outage.
+            candidates.sort_by_key(|known| known.has_failed_by(Stage::Lookup));
+        }
         for voter in unrelated(candidates, VOTERS_MAX) {
             if !panel.iter().any(|known| known.is_of(&voter.witness.workspace, &voter.endpoint)) {
                 panel.push(voter);
