@@ -150,6 +150,13 @@ impl MaintenanceStore for MemoryStore {
         Ok(cut.unwrap_or_default())
     }
 
+    async fn cut_summaries(&self, candidate: &EvictionCandidate) -> Result<HistoryCut> {
+        let mut state = self.lock();
+        let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
+        let cut = endpoint.map(|(endpoint, operation)| endpoint.cut_summaries(operation.policy, operation.now_ms));
+        Ok(cut.unwrap_or_default())
+    }
+
     async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {
         self.lock().memory_reports.insert(partition, report.clone());
         Ok(())
@@ -192,6 +199,11 @@ fn expire(endpoint: &mut EndpointState, retention: Retention, operation: &mut Op
     endpoint.warn_of_expiring_drops(operation);
     let log_age_ms = millis(retention.log_age(policy.limits.log_age));
     endpoint.attempts_log.expire(now_ms, log_age_ms);
+    for lane in endpoint.lanes.values_mut() {
+        while lane.kept_payloads.values().next().is_some_and(|it| it.at_ms.saturating_add(log_age_ms) <= now_ms) {
+            lane.kept_payloads.pop_first();
+        }
+    }
     while endpoint.drops.front().is_some_and(|drop| drop.event.at_ms.saturating_add(log_age_ms) <= now_ms) {
         endpoint.drops.pop_front();
     }

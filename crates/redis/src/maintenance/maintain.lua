@@ -3,13 +3,12 @@
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest oldest_enabled paced journal visits
---@keys partition borrowers
 --@keys workspace key failures
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
 --@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types clock_steps
 --@include backlog_warnings readings
---@include discarding borrowing
+--@include discarding
 --@records ended_generation certificate
 --@constants DROP_WARNING_INTERVAL_MS ROW_ENDED_MS DROP_DROPPED_MS
 local rest = args.limit
@@ -39,12 +38,7 @@ end
 
 -- Deletes the payloads of a lane's delivered and skipped events.
 local function delete_payloads(lane)
-  if not is_complete(lane) then return end
-  delete_oldest(lane.endpoint, lane.kept, call('LLEN', lane.kept) / 2)
-  if lane.kept_events > 0 then
-    delete_oldest(lane.endpoint, lane.queue, lane.kept_events)
-    lane.kept_events, lane.changed = 0, true
-  end
+  if is_complete(lane) then keep_newest_payloads(lane, call('LLEN', lane.kept) / 2, 0) end
 end
 
 -- Deletes the elements at the beginning of a list that have expired. `time_of` returns their time. An element that has not
@@ -65,6 +59,23 @@ local function delete_expired(endpoint, list, time_of)
   return count
 end
 
+-- Payloads have the age limit of the log. Their age counts from the event's arrival, so none outlasts its row.
+local function delete_expired_payloads(lane)
+  local endpoint, aside = lane.endpoint, call('LLEN', lane.kept) / 2
+  if aside + lane.kept_events == 0 or not is_complete(lane) then return end
+  local log_age_ms = endpoint.workspace.log_age_ms
+  local left = math.min(aside + lane.kept_events, policy.log_payloads)
+  while left > 0 do
+    local expires_ms = read_metadata((kept_metadata(lane, left - 1))).at_ms + log_age_ms
+    if expires_ms > now then
+      plan(endpoint, expires_ms + log_age_ms * ROWS_OVERDUE_PART)
+      break
+    end
+    left = left - 1
+  end
+  keep_newest_payloads(lane, aside, left)
+end
+
 local function recent_row_ms(row) return tonumber(string.match(row, ROW_ENDED_MS)) end
 local function drop_ms(drop) return tonumber(string.match(drop, DROP_DROPPED_MS)) end
 
@@ -77,6 +88,7 @@ local function delete_expired_rows(endpoint)
   delete_expired(endpoint, endpoint.log_failures, row_ended_ms)
   delete_expired(endpoint, endpoint.log_summaries, row_ended_ms)
   delete_expired(endpoint, endpoint.drops, drop_ms)
+  for _, lane in ipairs(endpoint.lanes) do delete_expired_payloads(lane) end
   local last_attempt = call('HGET', endpoint.key, 'last_attempt')
   if last_attempt and row_ended_ms(last_attempt) + log_age_ms <= now then
     call('HDEL', endpoint.key, 'last_attempt')
@@ -221,7 +233,6 @@ local function maintain(endpoint)
   endpoint.is_visit_requested = true
   -- `save_and_release` needs this record, and must not be the first to find it damaged.
   if endpoint.is_restricted == 1 then health_of(endpoint) end
-  list_if_borrower(endpoint)
   if shorten_waits(endpoint, clock) then clock.has_shortened_waits = true end
   forget_later_times(endpoint)
   resume_recovery(endpoint)

@@ -82,25 +82,14 @@ declare_scripts! {
     /// Returns zeros for an endpoint within the plain limits.
     MeasureBorrower = "measure_borrower" {} -> OnLanes<BorrowerReply>;
 
-    ResetBorrowers = "reset_borrowers" {
-        partition: Key,
-        borrowers: Key,
-        /// The field that is deleted, instead of the whole key.
-        entry: Option<Bytes>,
-    } -> ();
-
-    EvictUnreadable = "evict_unreadable" {
-        /// The maximum number of events to delete, and the number of bytes to free. With 0, it only measures.
-        limit: usize,
-        bytes: u64,
-    } -> UnreadableReply;
-
     /// Returns whether the owner was warned.
     WarnBehind = "warn_behind" {} -> OnLanes<bool>;
 
     CutHistory = "cut_history" {
         /// Whether failures are cut, or deliveries.
         cuts_failures: bool,
+        /// Whether all summaries go, and nothing else.
+        only_summaries: bool,
     } -> OnLanes<HistoryCutReply>;
 
     PutMemoryReport = "put_memory_report" {
@@ -190,14 +179,6 @@ replies! {
         dropped_bytes: u64,
         /// The memory of the waiting and dropped events.
         memory: u64,
-    }
-
-    struct UnreadableReply {
-        freed_bytes: u64,
-        /// The events that were deleted from its lanes, and from its dropped list.
-        dropped: u64,
-        deleted: u64,
-        left: BorrowerReply,
     }
 
     struct PurgeReply {

@@ -56,7 +56,7 @@ pub enum Op {
     /// Sets the clock ahead or back by this many milliseconds.
     StepClock(i64),
     Maintain(Partition),
-    /// Only what is due, in a partition with these workspaces. Rows may be as old as this afterwards.
+    /// Only what is due, in a partition with these workspaces. The duration is the age limit of logs.
     MaintainDue(Partition, Vec<WorkspaceId>, Duration),
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
@@ -64,6 +64,7 @@ pub enum Op {
     TakeBack(u64),
     WarnBehind(EvictionCandidate),
     CutHistory(EvictionCandidate, HistoryKind),
+    CutSummaries(EvictionCandidate),
     Heartbeat(String),
     Leave(String),
     Notices(Partition),
@@ -203,8 +204,8 @@ impl Subject {
             }
             Op::Postpone(leases, how) => format!("postponed {}", text(store.postpone(leases, *how).await)),
             Op::GiveBack(lane, token) => text(store.give_back(lane, *token).await),
-            Op::MaintainDue(partition, workspaces, row_age) => {
-                self.maintain_due(*partition, workspaces, *row_age).await
+            Op::MaintainDue(partition, workspaces, log_age) => {
+                self.maintain_due(*partition, workspaces, *log_age).await
             }
             Op::Maintain(partition) => {
                 let mut round: MaintenanceStep = maintenance_round(store, *partition).await;
@@ -243,6 +244,10 @@ impl Subject {
             Op::WarnBehind(candidate) => format!("is_warned: {}", text(store.warn_behind(candidate).await)),
             Op::CutHistory(candidate, kind) => {
                 let cut = store.cut_history(candidate, *kind).await;
+                text(cut.map(|cut| HistoryCut { freed_bytes: 0, left: kinds_in(cut.left), ..cut }))
+            }
+            Op::CutSummaries(candidate) => {
+                let cut = store.cut_summaries(candidate).await;
                 text(cut.map(|cut| HistoryCut { freed_bytes: 0, left: kinds_in(cut.left), ..cut }))
             }
             Op::Heartbeat(member) => text(store.heartbeat(Some(member)).await),
@@ -366,7 +371,7 @@ impl Subject {
     }
 
     /// The memory store visits all endpoints, so this shows what Redis has failed to plan.
-    async fn maintain_due(&self, partition: Partition, workspaces: &[WorkspaceId], row_age: Duration) -> String {
+    async fn maintain_due(&self, partition: Partition, workspaces: &[WorkspaceId], log_age: Duration) -> String {
         let store = self.store();
         self.fixture.clock.advance(Duration::from_millis(1));
         let MaintenanceStep {
@@ -376,15 +381,19 @@ impl Subject {
         let stats = text(store.partition_stats(&[partition]).await);
         let mut found =
             format!("{dropped:?} {expiring_certificates:?} {oldest_ms} {oldest_enabled_ms} {paced_endpoints} {stats}");
-        let is_overdue = |at_ms: u64| Duration::from_millis(self.now_ms() - at_ms) > row_age;
+        let is_overdue = |at_ms: u64| Duration::from_millis(self.now_ms() - at_ms) > log_age.mul_f64(1.01);
         for workspace in workspaces {
             for endpoint in store.endpoints(workspace).await.expect("endpoints") {
                 let id = &endpoint.id;
                 let attempts = store.attempts(workspace, id, None, ALL).await.expect("attempts");
                 let overdue = attempts.iter().filter(|attempt| is_overdue(attempt.at_ms)).count();
-                let payloads = text(store.kept_payloads(workspace, id, 4).await);
+                // A payload that has expired may stay until the visit for its row.
+                let record = store.workspace(workspace).await.expect("workspace");
+                let log_age = record.map_or(log_age, |it| it.retention.log_age(log_age));
+                let mut payloads = store.kept_payloads(workspace, id, ALL).await.expect("payloads");
+                payloads.retain(|it| Duration::from_millis(self.now_ms().saturating_sub(it.at_ms)) < log_age);
                 found += &format!(
-                    "\n{id} {overdue} {payloads} {}",
+                    "\n{id} {overdue} {payloads:?} {}",
                     text(store.dropped(workspace, id, Seek::First, ALL).await)
                 );
             }

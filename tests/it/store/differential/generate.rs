@@ -159,7 +159,11 @@ impl Generator {
             let turn = usize::try_from(self.last_number / 3).unwrap();
             let kind = if turn % 3 == 0 { HistoryKind::Failures } else { HistoryKind::Deliveries };
             let endpoint = &observed.with_history[turn % observed.with_history.len()];
-            self.planned.push(Op::CutHistory(endpoint.clone(), kind));
+            if self.profile == Profile::Borrowing && turn % 3 == 1 {
+                self.planned.push(Op::CutSummaries(endpoint.clone()));
+            } else {
+                self.planned.push(Op::CutHistory(endpoint.clone(), kind));
+            }
         }
         // Some restorations are interrupted.
         if let Some(step) = observed.next_step
@@ -273,7 +277,7 @@ impl Generator {
                 // That leaves the length of logs to this.
                 self.planned.push(Op::Maintain(partition));
                 let workspaces = self.workspaces.iter().filter(|it| Partition::of(it, PARTITIONS) == partition);
-                Op::MaintainDue(partition, workspaces.cloned().collect(), self.policy.limits.log_age.mul_f64(1.01))
+                Op::MaintainDue(partition, workspaces.cloned().collect(), self.policy.limits.log_age)
             }
             800..815 => Op::Maintain(partition),
             815..825 => Op::Notices(partition),

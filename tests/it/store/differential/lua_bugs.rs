@@ -35,8 +35,9 @@ const BUGS: &[Bug] = &[
     (61, "and endpoint.generations <= 1 and", "and"),
     (61, "if permits_left == 0 or not may_pre_lease(endpoint) then", "if permits_left == 0 then"),
     (61, "string.byte(args.wants_configs, target.number) ~= 1 or", ""),
-    (61, "endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
-    (61, "endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
+    (61, "endpoint.events_bound <= policy.backlog_events", "endpoint.events_bound <= policy.backlog_events + 1"),
+    (61, "math.floor(policy.backlog_bytes / SLACK_PARTS)", "0"),
+    (61, "endpoint.bytes_bound <= policy.backlog_bytes", "endpoint.bytes_bound <= policy.backlog_bytes + 20"),
     // dropped
     (
         61,
@@ -218,6 +219,7 @@ const BUGS: &[Bug] = &[
     (104, "if endpoint.workspace.deletes_payloads then", "if false then"),
     (61, "(lane.is_tried == 0 or not may_send(lane.endpoint))", "lane.is_tried == 0"),
     (61, "+ policy.backlog_age_ms > now then", "+ policy.backlog_age_ms >= now - 60000 then"),
+    (61, "if expires_ms > now then", "if true then"),
     (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
     (10, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     (61, "make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
@@ -291,10 +293,11 @@ const BORROWING_BUGS: &[Bug] = &[
     (860, "and (not only_borrowed or exceeds_plain_limits(endpoint, limited))", ""),
     (860, "and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)", ""),
     (860, "args.only_borrowed or is_inactive(endpoint)", "is_inactive(endpoint)"),
+    (860, "elseif args.only_summaries then", "elseif false then"),
     (870, "call('HDEL', borrowers, path)", ""),
     (873, "call('HDEL', endpoint.key, 'borrows')\n  call('HDEL', borrowers", "call('HDEL', borrowers"),
     (860, "if sum_backlog(endpoint.lanes) < events then", "if false then"),
-    (861, "or endpoint.bytes_bound > BORROW_FACTOR * policy.backlog_bytes", ""),
+    (861, "or bytes > BORROW_FACTOR * policy.backlog_bytes", ""),
 ];
 
 /// Bugs that only postponed lanes show.

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use url::{Host, Url};
 
-use super::{Fault, Network, Port, Stage, Suspicion, Verdict};
+use super::{Cause, Fault, Network, Port, Stage, Suspicion, Verdict};
 use crate::ids::{EndpointId, WorkspaceId};
 use crate::process::clock::HOUR_MS;
 
@@ -196,6 +196,10 @@ impl Witnesses {
         let mut panel = unrelated(candidates.iter().copied(), LIKELY_MAX);
         let fails_alike = |known: &KnownWitness| known.failure.is_some_and(|(_, stage)| stage == suspicion.stage());
         candidates.sort_by_key(|known| Reverse((known.vote(now_ms), fails_alike(known), known.witness.worked_ms)));
+        if suspicion.stage() != Stage::Lookup {
+            // Abandoned names may have the best votes, but would only take the places of hosts that can show the outage.
+            candidates.sort_by_key(|known| known.has_failed_by(Stage::Lookup));
+        }
         for voter in unrelated(candidates, VOTERS_MAX) {
             if !panel.iter().any(|known| known.is_of(&voter.witness.workspace, &voter.endpoint)) {
                 panel.push(voter);
@@ -311,7 +315,10 @@ impl Results {
             return if self.passed.is_empty() { Verdict::NoEvidence } else { Verdict::Theirs };
         }
         let shows_outage = if self.passed.is_empty() {
-            has_votes(self.failed.iter().map(|failed| &failed.known), Vote::Weak, now_ms)
+            let is_about_lookups = suspicion.stage() == Stage::Lookup;
+            let telling =
+                self.failed.iter().filter(|failed| is_about_lookups || failed.fault.cause != Cause::UnknownName);
+            has_votes(telling.map(|failed| &failed.known), Vote::Weak, now_ms)
         } else {
             let at_stage = self.failed.iter().filter(|failed| failed.fault.stage == suspicion.stage());
             has_votes(at_stage.map(|failed| &failed.known), Vote::Full, now_ms)
