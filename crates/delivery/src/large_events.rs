@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use recadero_core::ids::{LaneId, WorkspaceId};
+use recadero_core::ids::{EndpointId, LaneId, WorkspaceId};
 use recadero_core::store::lease::{Lease, Postponement, Token};
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -30,7 +30,11 @@ const PROCESS_BYTES_MAX: usize = 256 << 20;
 
 /// This much of it is kept for workspaces that have less than [`FEW_BYTES`] in flight.
 const KEPT_BYTES: usize = PROCESS_BYTES_MAX / 4;
-const FEW_BYTES: usize = KEPT_BYTES / 8;
+const FEW_BYTES: usize = 2 << 20;
+
+/// Half of what is kept also serves endpoints with less than this in flight, so that they do not wait behind the slow ones of
+/// their workspace.
+const ENDPOINT_FEW_BYTES: usize = 256 << 10;
 
 /// How a lane waits in the store. The wait is extended when half of it is over.
 const WAIT: Postponement = Postponement { wait: Duration::from_secs(30), may_lose_events: false };
@@ -51,7 +55,7 @@ pub struct LargeEvents {
 /// The memory of one attempt. Dropping it lets waiting lanes resume.
 pub struct AttemptBytes<'a> {
     events: &'a LargeEvents,
-    workspace: WorkspaceId,
+    lane: LaneId,
     bytes: usize,
 }
 
@@ -69,6 +73,7 @@ struct State {
 struct InFlight {
     total: usize,
     by_workspace: BTreeMap<WorkspaceId, usize>,
+    by_endpoint: BTreeMap<EndpointId, usize>,
 }
 
 /// The memory that the attempt of a lease needs, or `None` if its event is small.
@@ -83,11 +88,11 @@ impl LargeEvents {
     /// Returns `None` if the lane has to [`wait`].
     pub fn try_begin(&self, lane: &LaneId, bytes: usize) -> Option<AttemptBytes<'_>> {
         let mut state = self.state();
-        if !state.end_reservation(lane) && !state.in_flight.has_room_for(&lane.workspace) {
+        if !state.end_reservation(lane) && !state.in_flight.has_room_for_lane(lane) {
             return None;
         }
-        state.in_flight.add(&lane.workspace, bytes);
-        Some(AttemptBytes { events: self, workspace: lane.workspace.clone(), bytes })
+        state.in_flight.add(lane, bytes);
+        Some(AttemptBytes { events: self, lane: lane.clone(), bytes })
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -118,10 +123,10 @@ pub async fn run(context: Arc<WorkerContext>, on_ready: impl Fn(Vec<LaneId>), st
     loop {
         let is_idle = events.state().is_idle();
         tokio::select! {
-                    biased;
-                    () = &mut stop => break,
-                    () = events.has_changed.notified() => {}
-                    () = tokio::time::sleep(RESERVED_FOR), if !is_idle => {}
+            biased;
+            () = &mut stop => break,
+            () = events.has_changed.notified() => {}
+            () = tokio::time::sleep(RESERVED_FOR), if !is_idle => {}
         }
         let resuming = events.state().take_resuming(Instant::now());
         if !resuming.is_empty() {
@@ -131,6 +136,9 @@ pub async fn run(context: Arc<WorkerContext>, on_ready: impl Fn(Vec<LaneId>), st
         if extended_at.elapsed() >= WAIT.wait / 2 {
             extended_at = Instant::now();
             let mut leases = events.state().leases();
+            if !leases.is_empty() {
+                tracing::warn!(lanes = leases.len(), "large events wait for memory");
+            }
             for leases in claims::call_groups(&context, &mut leases) {
                 // If this fails, the lanes are claimed when their waits end, and wait again.
                 let _ = context.components.store.postpone(leases, WAIT).await;
@@ -144,7 +152,7 @@ pub async fn run(context: Arc<WorkerContext>, on_ready: impl Fn(Vec<LaneId>), st
 impl Drop for AttemptBytes<'_> {
     fn drop(&mut self) {
         let mut state = self.events.state();
-        state.in_flight.remove(&self.workspace, self.bytes);
+        state.in_flight.remove(&self.lane, self.bytes);
         // This comes first, or a busy lane would take the memory again for its next event.
         state.reserve_for_waiting(Instant::now());
         if !state.resuming.is_empty() {
@@ -167,7 +175,7 @@ impl State {
     fn take_resuming(&mut self, now: Instant) -> Vec<(LaneId, Token)> {
         self.reserved.retain(|lane, (bytes, until)| {
             if *until <= now {
-                self.in_flight.remove(&lane.workspace, *bytes);
+                self.in_flight.remove(lane, *bytes);
             }
             *until > now
         });
@@ -178,7 +186,7 @@ impl State {
     fn reserve_for_waiting(&mut self, now: Instant) {
         while let Some((lane, token, bytes)) = self.waiting.pop(|workspace| self.in_flight.has_room_for(workspace)) {
             self.end_reservation(&lane);
-            self.in_flight.add(&lane.workspace, bytes);
+            self.in_flight.add(&lane, bytes);
             self.reserved.insert(lane.clone(), (bytes, now + RESERVED_FOR));
             self.resuming.push((lane, token));
         }
@@ -187,7 +195,7 @@ impl State {
     /// Returns whether the lane had one.
     fn end_reservation(&mut self, lane: &LaneId) -> bool {
         let Some((bytes, _)) = self.reserved.remove(lane) else { return false };
-        self.in_flight.remove(&lane.workspace, bytes);
+        self.in_flight.remove(lane, bytes);
         true
     }
 }
@@ -201,18 +209,55 @@ impl InFlight {
         }
     }
 
-    fn add(&mut self, workspace: &WorkspaceId, bytes: usize) {
-        self.total += bytes;
-        *self.by_workspace.entry(workspace.clone()).or_default() += bytes;
+    fn has_room_for_lane(&self, lane: &LaneId) -> bool {
+        let has_few = self.by_endpoint.get(&lane.endpoint).is_none_or(|bytes| *bytes < ENDPOINT_FEW_BYTES);
+        self.has_room_for(&lane.workspace) || has_few && self.total < PROCESS_BYTES_MAX - KEPT_BYTES / 2
     }
 
-    fn remove(&mut self, workspace: &WorkspaceId, bytes: usize) {
+    fn add(&mut self, lane: &LaneId, bytes: usize) {
+        self.total += bytes;
+        *self.by_workspace.entry(lane.workspace.clone()).or_default() += bytes;
+        *self.by_endpoint.entry(lane.endpoint.clone()).or_default() += bytes;
+    }
+
+    fn remove(&mut self, lane: &LaneId, bytes: usize) {
         self.total -= bytes;
-        if let Some(held) = self.by_workspace.get_mut(workspace) {
-            *held -= bytes;
-            if *held == 0 {
-                self.by_workspace.remove(workspace);
-            }
+        subtract(&mut self.by_workspace, &lane.workspace, bytes);
+        subtract(&mut self.by_endpoint, &lane.endpoint, bytes);
+    }
+}
+
+fn subtract<K: Ord>(by_holder: &mut BTreeMap<K, usize>, holder: &K, bytes: usize) {
+    if let Some(held) = by_holder.get_mut(holder) {
+        *held -= bytes;
+        if *held == 0 {
+            by_holder.remove(holder);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn lane(workspace: &str, endpoint: &str) -> LaneId {
+        LaneId {
+            workspace: WorkspaceId::trusted(workspace),
+            endpoint: EndpointId::trusted(endpoint),
+            generation: 0,
+            index: 0,
+        }
+    }
+
+    #[test]
+    fn slow_endpoints_leave_room_for_the_others_of_their_workspace_and_for_neighbours() {
+        let events = LargeEvents::default();
+        let slow =
+            (0..30 * 64).filter_map(|number| events.try_begin(&lane("a", &format!("ep_{}", number / 64)), 250_000));
+        let mut attempts = Vec::from_iter(slow);
+        assert!(attempts.len() < 1_000);
+        for other in [lane("a", "ep_fast"), lane("b", "ep_neighbour")] {
+            attempts.extend((0..8).map(|_| events.try_begin(&other, 20_000).unwrap()));
         }
     }
 }

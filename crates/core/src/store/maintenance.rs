@@ -23,8 +23,8 @@ pub trait MaintenanceStore: Send + Sync {
     /// - Waiting events beyond the age limit are dropped. A current event is dropped only if no attempt of it was
     ///   recorded and no lease is running.
     /// - Whatever has exceeded its retention is deleted, according to the operator's limits and the workspace's
-    ///   [`Retention`](super::records::Retention). Until then it is still there. Kept payloads have the age limit of the log,
-    ///   counted from the arrival of their events.
+    ///   [`Retention`](super::records::Retention). Until then it is still there. A kept payload goes when its event is
+    ///   older than the log's age limit, and has none of the recent attempts.
     /// - The owners of client certificates are warned before these expire
     ///   ([`warn_at_ms`](crate::credentials::client_certificate::ClientCertificate::warn_at_ms)).
     /// - Held lanes that may send again become ready, because the plans that include webhooks may have changed.

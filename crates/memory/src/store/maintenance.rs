@@ -200,7 +200,10 @@ fn expire(endpoint: &mut EndpointState, retention: Retention, operation: &mut Op
     let log_age_ms = millis(retention.log_age(policy.limits.log_age));
     endpoint.attempts_log.expire(now_ms, log_age_ms);
     for lane in endpoint.lanes.values_mut() {
-        while lane.kept_payloads.values().next().is_some_and(|it| it.at_ms.saturating_add(log_age_ms) <= now_ms) {
+        while let Some((seq, event)) = lane.kept_payloads.first_key_value()
+            && event.at_ms.saturating_add(log_age_ms) <= now_ms
+            && !endpoint.attempts_log.has_recent_row(*seq)
+        {
             lane.kept_payloads.pop_first();
         }
     }

@@ -10,7 +10,7 @@
 --@include backlog_warnings readings
 --@include discarding
 --@records ended_generation certificate
---@constants DROP_WARNING_INTERVAL_MS ROW_ENDED_MS DROP_DROPPED_MS
+--@constants DROP_WARNING_INTERVAL_MS ROW_SEQ ROW_ENDED_MS DROP_DROPPED_MS
 local rest = args.limit
 -- What follows from steps of the clock.
 local clock = args.wait_limits
@@ -59,18 +59,32 @@ local function delete_expired(endpoint, list, time_of)
   return count
 end
 
--- Payloads have the age limit of the log. Their age counts from the event's arrival, so none outlasts its row.
+-- Whether one of the recent attempts is of the event with this number. The log is read once for all lanes.
+local function has_recent_row(endpoint, seq)
+  if not endpoint.logged then
+    endpoint.logged = {}
+    for _, row in ipairs(call('LRANGE', endpoint.log, 0, -1)) do
+      endpoint.logged[tonumber(string.match(row, ROW_SEQ))] = true
+    end
+  end
+  return endpoint.logged[seq]
+end
+
+-- A payload goes when its event is older than the log's age limit. That of an event which has waited stays as long as its row,
+-- whose expiry plans the next visit.
 local function delete_expired_payloads(lane)
   local endpoint, aside = lane.endpoint, call('LLEN', lane.kept) / 2
   if aside + lane.kept_events == 0 or not is_complete(lane) then return end
   local log_age_ms = endpoint.workspace.log_age_ms
   local left = math.min(aside + lane.kept_events, policy.log_payloads)
   while left > 0 do
-    local expires_ms = read_metadata((kept_metadata(lane, left - 1))).at_ms + log_age_ms
+    local event = read_metadata((kept_metadata(lane, left - 1)))
+    local expires_ms = event.at_ms + log_age_ms
     if expires_ms > now then
       plan(endpoint, expires_ms + log_age_ms * ROWS_OVERDUE_PART)
       break
     end
+    if has_recent_row(endpoint, event.seq) then break end
     left = left - 1
   end
   keep_newest_payloads(lane, aside, left)

@@ -37,7 +37,10 @@ impl RedisStore {
         // The position only saves time, so a failure to read or write it is ignored.
         let mut from: u64 = self.get(&key).await.ok().flatten().and_then(|text| text.parse().ok()).unwrap_or(0);
         let located = self.locate(workspace, endpoint, event, true, Scope::Within(time_max), &mut from).await;
-        if from > 0 {
+        if matches!(located, Ok((Lookup::Absent, _))) {
+            // A restore can still put the event in front of the position.
+            let _ = self.get_and_delete(&key).await;
+        } else if from > 0 {
             let _ = self.put(&key, &from.to_string(), POSITION_KEPT_FOR).await;
         }
         located

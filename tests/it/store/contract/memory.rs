@@ -21,6 +21,7 @@ use crate::store::store_fixture::{
 
 promises! {
     payloads_expire_with_the_log,
+    the_payload_of_an_event_that_has_waited_stays_as_long_as_its_row,
     cuts_take_the_oldest_deliveries_first_and_failures_only_on_request,
     cuts_of_history_leave_waiting_and_dropped_events,
     the_log_says_from_when_it_is_complete_and_when_it_was_cut,
@@ -219,5 +220,20 @@ async fn payloads_expire_with_the_log(open: &Open) {
         due_round(&*fixture.store, partition_of("w")).await;
         let kept = fixture.store.kept_payloads(&ws("w"), &ep("ep_a"), 10).await.expect("payloads");
         assert_eq!(Vec::from_iter(kept.iter().rev().map(|event| event.id.as_str())), ids);
+    }
+}
+
+async fn the_payload_of_an_event_that_has_waited_stays_as_long_as_its_row(open: &Open) {
+    let mut policy = Policy::default();
+    policy.limits.log_age = 24 * HOUR;
+    let fixture = StoreFixture::open_with(open, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.publish(&["1"]).await;
+    fixture.advance(48 * HOUR);
+    fixture.deliver_all().await;
+    for (hours, expected) in [(23, 1), (2, 0)] {
+        fixture.advance(hours * HOUR);
+        fixture.run_maintenance().await;
+        assert_eq!(fixture.store.kept_payloads(&ws("w"), &ep("ep_a"), 10).await.expect("payloads").len(), expected);
     }
 }

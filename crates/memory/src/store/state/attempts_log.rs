@@ -29,6 +29,11 @@ pub struct AttemptsLog {
 }
 
 impl AttemptsLog {
+    /// Whether one of the recent attempts is of the event with this number.
+    pub fn has_recent_row(&self, seq: u64) -> bool {
+        self.recent.iter().any(|attempt| attempt.seq == seq)
+    }
+
     /// Adds a row, and returns its number. `attempt.number` is ignored.
     pub fn push(&mut self, attempt: Attempt, limits: &Limits) -> u64 {
         if !counts_as_attempt(&attempt)
