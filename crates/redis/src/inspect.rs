@@ -185,7 +185,8 @@ impl Inspector {
 
     /// Version, role and persistence of one server.
     fn check_info(&mut self, info: &ServerInfo) {
-        let version = info.field("redis_version").unwrap_or_default().to_owned();
+        // Valkey reports the same `redis_version` in all its releases.
+        let version = info.field("valkey_version").or(info.field("redis_version")).unwrap_or_default().to_owned();
         let major = version.split('.').next().and_then(|major| major.parse::<u64>().ok());
         match major {
             Some(major) if major < MAJOR_VERSION_MIN => self.add(

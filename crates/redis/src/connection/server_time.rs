@@ -11,7 +11,7 @@ use crate::reply::{array_of, number};
 /// Returns a [`ServerTime`]. Unlike the commands that it calls, a script can have a key, which selects the node.
 pub(super) const READ_TIME: &str = "#!lua flags=no-writes
 local time, cpu = redis.call('TIME'), 0
-for seconds in string.gmatch(tostring(redis.pcall('INFO', 'cpu')), 'main_thread:([%d.]+)') do cpu = cpu + seconds end
+for seconds in string.gmatch(tostring(redis.pcall('INFO', 'cpu')), 'used_cpu_%a+_main_thread:([%d.]+)') do cpu = cpu + seconds end
 return {time[1] * 1000000 + time[2], cpu * 1000000}";
 
 /// A longer time on the clock between two readings may come from a pause of the server or a step of its clock.
