@@ -10,7 +10,8 @@
 //! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind], or
 //!    that an egress outage has postponed
 //!
-//! While borrowed events can pay for a shortage, there is no pressure, and the newest history stays.
+//! Borrowed memory does not count towards pressure, the faster sweep or early archive files. While borrowed events can pay for a
+//! shortage, the newest history stays.
 //!
 //! After Recadero itself has delayed deliveries, enabled endpoints keep their events for a [`drain_time`]. An egress outage
 //! starts none while most workspaces are served.

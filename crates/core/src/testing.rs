@@ -240,6 +240,7 @@ pub enum Bug {
     #[doc(hidden)]
     EvictsBeforeBorrowed,
     /// Logs lose their recent rows although borrowed events could go instead.
+    #[doc(hidden)]
     LoanDisplacesLogs,
     /// A failure at the lowest pace keeps a gentle start from speeding up.
     #[doc(hidden)]

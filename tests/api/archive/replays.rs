@@ -77,7 +77,7 @@ async fn a_replay_reads_the_archive_only_when_asked_and_then_needs_a_start(kind:
     let it = Archived::start(kind).await;
     let endpoint = it.endpoint().await;
     it.deliver_new(&endpoint, names("old", 0..5)).await;
-    it.after(8 * DAY).await;
+    it.after(DAY).await;
     let path = format!("{endpoint}/replay");
     let plain = it.post(&path, r#"{"filter": {"since": "2026-01-01"}}"#).await.body;
     assert_eq!(plain["matched"], 2, "the payloads that the store keeps");

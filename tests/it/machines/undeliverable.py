@@ -1,4 +1,4 @@
-"""Publishes 30 messages over AMQP 1.0. RabbitMQ cannot deliver 3, 6 and 21, and 25 is invalid. The argument is its URL."""
+"""Publishes 30 messages to a URL over AMQP 1.0. RabbitMQ cannot deliver 3, 6 and 21, and 25 is invalid."""
 
 import json
 import sys

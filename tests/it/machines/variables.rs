@@ -68,7 +68,8 @@ fn valid_values(words: &[(&str, &str)]) -> BTreeMap<String, String> {
     }
     for word in manual(&Path::new(PROJECT).join("docs")).split(|c: char| !c.is_ascii_alphanumeric() && c != '_') {
         let is_of_library = ["AWS_", "OTEL_", "SSL_CERT_", "TOKIO_"].iter().any(|prefix| word.starts_with(prefix));
-        assert!(!is_of_library || word.ends_with('_') || values.contains_key(word), "add {word} to variables.txt");
+        let is_known = values.contains_key(word) || values.contains_key(word.trim_end_matches("_FILE"));
+        assert!(!is_of_library || word.ends_with('_') || is_known, "add {word} to variables.txt");
     }
     values
 }

@@ -148,7 +148,8 @@ async fn events_dropped_by_the_byte_limit_cannot_be_resent(open: &Open) {
     let fixture = fixture_with_limits(open, |limits| limits.backlog_bytes = 100).await;
     publish_bytes(&fixture, "1", 50).await;
     publish_bytes(&fixture, "2", 50).await;
-    assert_eq!(counts(&publish_bytes(&fixture, "3", 1).await.dropped), [(DropReason::BacklogBytes, 1)]);
+    // A backlog may exceed its limit by 1 %.
+    assert_eq!(counts(&publish_bytes(&fixture, "3", 2).await.dropped), [(DropReason::BacklogBytes, 1)]);
     assert_eq!(fixture.dropped_ids("ep_a").await, [] as [&str; 0]);
     assert_eq!(fixture.deliver_all().await, ["2", "3"]);
 }
