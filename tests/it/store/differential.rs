@@ -35,7 +35,7 @@ use self::profile::Profile;
 use super::backends::{Open, open_memory, open_redis};
 
 /// The number of operations in a run, unless `RECADERO_DIFF_OPS` is set.
-const OPS: u64 = 10_000;
+const OPS: u64 = 12_000;
 
 /// The seed, unless `RECADERO_DIFF_SEED` is set.
 const SEED: u64 = 61;

@@ -83,6 +83,7 @@ impl Generator {
         let names = || (0..).map(|n| WorkspaceId::trusted(format!("w{n}")));
         let of = |partition: u16| names().filter(move |it| Partition::of(it, PARTITIONS) == Partition(partition));
         let workspaces = of(0).take(2).chain(of(1).take(1)).collect();
+        let planned = if profile == Profile::Plain { too_many_endpoints(policy.limits.endpoints) } else { Vec::new() };
         Self {
             random: StdRng::seed_from_u64(seed),
             policy,
@@ -95,7 +96,7 @@ impl Generator {
             due: Vec::new(),
             notices: Vec::new(),
             leased_events: Vec::new(),
-            planned: Vec::new(),
+            planned,
             profile,
             changing_lanes: None,
             last_number: 0,
@@ -779,4 +780,15 @@ fn seek<T>(position: Option<T>, limit: usize) -> Seek<T> {
         Some(position) if limit % 2 == 1 => Seek::Before(position),
         position => Seek::after(position),
     }
+}
+
+/// Fills a workspace of its own beyond the limit, and deletes it. Random operations seldom get there. The last one runs first.
+fn too_many_endpoints(limit: u32) -> Vec<Op> {
+    let workspace = WorkspaceId::trusted("full");
+    let mut ops = vec![Op::DeleteWorkspace(workspace.clone())];
+    for number in 0..=limit {
+        let config = Box::new(Config::for_tests());
+        ops.push(Op::PutEndpoint(workspace.clone(), EndpointId::trusted(format!("ep_full_{number}")), config));
+    }
+    ops
 }
