@@ -73,8 +73,8 @@ async fn requests_that_run_out_of_time_say_how_far_they_came() {
         late(&service, format!("DELETE {data}"), "{}"),
     );
     assert_eq!((lookup.0, handover.0, erasure.0), (503, 503, 202));
-    for (_, problem) in [lookup, handover] {
-        assert!(problem["detail"].as_str().unwrap().contains("128 of 2500"), "{problem}");
+    for (problem, progress) in [(lookup.1, "128 of 2500"), (handover.1, "2372 waiting events are left")] {
+        assert!(problem["detail"].as_str().unwrap().contains(progress), "{problem}");
     }
     let rest = service.delete(&format!("{data}?cursor={}", erasure.1["next_cursor"].as_str().unwrap())).await.body;
     assert_eq!(erasure.1["waiting_events"].as_u64().unwrap() + rest["waiting_events"].as_u64().unwrap(), 25);
