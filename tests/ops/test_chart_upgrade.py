@@ -198,19 +198,25 @@ class Migration(unittest.TestCase):
                 self.assertLessEqual(selector.items(), job["metadata"]["labels"].items())
 
 
-if __name__ == "__main__":
-    unittest.main()
-
-
 class InACluster(unittest.TestCase):
     def test_every_job_is_deleted_some_time_after_its_end(self):
         objects, _ = upgrade(values_of("good-topology-user") | {"migration": {"enabled": True}}, check="upgrade")
         self.assertEqual([job["spec"].get("ttlSecondsAfterFinished") for job in kind(objects, "Job")], [3600] * 3)
 
-    def test_the_readme_deletes_the_test_pod_and_allows_the_pods_of_a_receiver(self):
+    def test_the_pod_of_a_test_that_passes_is_deleted_after_its_log_is_printed(self):
+        objects, notes = GOOD["good-minimal"]
+        annotations = one(objects, "Pod")["metadata"]["annotations"]
+        self.assertEqual(annotations["helm.sh/hook-delete-policy"], "before-hook-creation,hook-succeeded")
+        self.assertEqual(annotations["helm.sh/hook-output-log-policy"], "hook-succeeded,hook-failed")
+        self.assertNotIn("--logs", notes)
+
+    def test_the_readme_allows_the_pods_of_a_receiver(self):
         readme = read("helm/recadero/README.md")
         values = yaml.safe_load(re.search(r"```yaml\n(networkPolicy:\n  extraEgress:.*?)```", readme, re.S)[1])
         objects, _ = upgrade(MINIMAL | values)
         rules = [rule for policy in kind(objects, "NetworkPolicy") for rule in policy["spec"].get("egress", [])]
         self.assertIn(values["networkPolicy"]["extraEgress"][0], rules)
-        self.assertIn("kubectl delete pod " + one(objects, "Pod")["metadata"]["name"].replace("demo", "hooks"), readme)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -510,7 +510,7 @@ class Readme(unittest.TestCase):
         return [shlex.split(line) for line in done.stderr.splitlines()]
 
     def test_its_commands_install_the_image_that_they_push_with_all_that_the_console_needs(self):
-        build, push, install, _, _, secret, forward = self.commands()
+        build, push, install, _, secret, forward = self.commands()
         values = {}
         for setting in (value for flag, value in zip(install, install[1:], strict=False) if flag == "--set"):
             group, name, value = re.split("[.=]", setting, maxsplit=2)

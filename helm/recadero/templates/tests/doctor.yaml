@@ -1,6 +1,6 @@
 {{- include "recadero.completeValues" . -}}
 {{- /* Runs with the options, settings and NetworkPolicy of the service's pods. */}}
-{{- /* With the policy hook-succeeded, `helm test --logs` would fail: Helm 3 deletes the pod before it reads the log. */}}
+{{- /* `helm uninstall` deletes no hooks. Helm 3 deletes this pod before `--logs` can read it, so a policy prints the log. */}}
 {{- $context := dict "root" . "values" .Values "component" "test" }}
 {{- $roles := list }}
 {{- range include "recadero.workloads" . | fromJson }}{{ $roles = append $roles .roles }}{{ end }}
@@ -10,7 +10,8 @@ metadata:
   name: {{ include "recadero.fullname" . }}-test
   {{- include "recadero.podMetadata" (merge (dict "annotations" (dict
     "helm.sh/hook" "test"
-    "helm.sh/hook-delete-policy" "before-hook-creation"
+    "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded"
+    "helm.sh/hook-output-log-policy" "hook-succeeded,hook-failed"
   )) $context) | nindent 2 }}
 spec:
   restartPolicy: Never
