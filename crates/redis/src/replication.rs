@@ -67,6 +67,8 @@ struct State {
 /// How far a write is.
 enum Progress {
     Confirmed,
+    /// Only the wait after the start of the process remains.
+    TooEarly,
     /// Why it is not confirmed yet.
     Pending(String),
 }
@@ -85,22 +87,31 @@ impl Replication {
     /// Waits until the replicas have what was written over this connection, on the primaries that store these keys. Each
     /// key is a counter. Nothing else may use the connection during this time.
     pub async fn confirm(&self, connector: &Connector, connection: &Connection, counter_keys: &[String]) -> Result<()> {
-        let deadline = Instant::now() + CONFIRM_MAX;
-        let confirm = async |(primary, mut keys): (Primary, Vec<&str>)| loop {
-            let next_step_at = Instant::now() + WAIT_STEP;
-            let awaited = self.with_replicas(&primary, |replicas| replicas.awaited());
-            let asked = self.with_replicas(&primary, |replicas| replicas.next_wait(self.started_at.elapsed()));
-            let keys = std::mem::take(&mut keys);
-            let progress = self.step(connector, connection, &primary, &keys, Some(asked)).await?;
-            if connection.is_outdated() {
-                return Err(StoreError::NotDurable("another server has become the primary".to_owned()));
-            }
-            match progress {
-                Progress::Confirmed => return Ok(()),
-                Progress::Pending(cause) if Instant::now() >= deadline => return Err(StoreError::NotDurable(cause)),
-                // A replica that has just connected was not waited for.
-                Progress::Pending(_) if self.with_replicas(&primary, |replicas| replicas.awaited()) != awaited => {}
-                Progress::Pending(_) => sleep_until(next_step_at).await,
+        let confirm = async |(primary, mut keys): (Primary, Vec<&str>)| {
+            let mut deadline = Instant::now() + CONFIRM_MAX;
+            loop {
+                let next_step_at = Instant::now() + WAIT_STEP;
+                let awaited = self.with_replicas(&primary, |replicas| replicas.awaited());
+                let asked = self.with_replicas(&primary, |replicas| replicas.next_wait(self.started_at.elapsed()));
+                let keys = std::mem::take(&mut keys);
+                let progress = self.step(connector, connection, &primary, &keys, Some(asked)).await?;
+                if connection.is_outdated() {
+                    return Err(StoreError::NotDurable("another server has become the primary".to_owned()));
+                }
+                match progress {
+                    Progress::Confirmed => return Ok(()),
+                    // A command such as `migrate` must not fail here, because its next run would wait from the beginning.
+                    Progress::TooEarly => {
+                        sleep_until(next_step_at).await;
+                        deadline = Instant::now() + CONFIRM_MAX;
+                    }
+                    Progress::Pending(cause) if Instant::now() >= deadline => {
+                        return Err(StoreError::NotDurable(cause));
+                    }
+                    // A replica that has just connected was not waited for.
+                    Progress::Pending(_) if self.with_replicas(&primary, |replicas| replicas.awaited()) != awaited => {}
+                    Progress::Pending(_) => sleep_until(next_step_at).await,
+                }
             }
         };
         try_join_all(connection.by_primary(counter_keys).into_iter().map(confirm)).await.map(drop)
@@ -118,16 +129,17 @@ impl Replication {
         };
         let steps =
             primaries.iter().map(|primary| self.step(connector, connection, primary, &[], is_tried.then_some(0)));
-        let result = join_all(steps).await.into_iter().try_for_each(|step| step.map(drop));
+        let steps = join_all(steps).await;
+        let is_settled = steps.iter().all(|step| matches!(step, Ok(Progress::Confirmed)));
         let mut state = self.state();
         if !connection.is_outdated() {
             state.primaries.retain(|address, _| primaries.iter().any(|primary| primary.address == *address));
         }
         // Under Sentinels, a replica can connect and be promoted between two observations.
-        let is_alone = result.is_ok() && !connector.has_sentinels() && state.primaries.values().all(Replicas::is_empty);
+        let is_alone = is_settled && !connector.has_sentinels() && state.primaries.values().all(Replicas::is_empty);
         state.alone_at = is_alone.then_some(began_at);
         self.report_missing(&mut state);
-        result
+        steps.into_iter().try_for_each(|step| step.map(drop))
     }
 
     /// Writes to `keys`, waits a short time for a number of replicas, and takes in the primary's status.
@@ -164,12 +176,15 @@ impl Replication {
         }
         let now = self.started_at.elapsed();
         if !connector.has_failovers()
-            && self.with_replicas_of(primary, &status, |replicas| replicas.looks_for_sentinels(now))
+            && self.with_replicas_of(primary, &status, |replicas| replicas.looks_for_sentinels(&status, now))
             && count_sentinels(&mut connection.clone()).await?.is_some_and(|count| count > 0)
         {
             self.with_replicas_of(primary, &status, Replicas::set_watched);
         }
+        let is_too_early = !connector.has_failovers()
+            && self.with_replicas_of(primary, &status, |replicas| replicas.is_too_early(&status, now));
         Ok(match self.assess(connector, primary, &status, confirmed).await {
+            Ok(true) if is_too_early => Progress::TooEarly,
             Ok(true) => Progress::Confirmed,
             Ok(false) => Progress::Pending(format!("a replica of {} has not confirmed the write", primary.address)),
             Err(cause) => Progress::Pending(format!("{} may no longer be the primary: {cause}", primary.address)),
@@ -320,5 +335,6 @@ fn status(reply: Value) -> Result<Status> {
         connects: info.number("sync_full") + info.number("sync_partial_ok"),
         offset: info.number("master_repl_offset"),
         replicas,
+        has_backlog: info.number("repl_backlog_active") > 0,
     })
 }

@@ -20,12 +20,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::failover::start_replica;
 use super::installation::{Installation, create_endpoints, key, metric, set_plan, until_idle};
+use super::proxy::Proxy;
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, sized};
 use crate::doctor::start_name_server;
 use crate::rig::haproxy::Haproxy;
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{Process, run};
+use crate::rig::recadero::{Process, run, run_within};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
 use crate::rig::redis_cluster::RedisCluster;
@@ -80,9 +81,7 @@ async fn behind_haproxy_a_dead_replica_is_awaited_for_thirty_seconds_only_if_sen
         (true, "-pubsub", 5, "Sentinels cannot be seen"),
         (false, "+pubsub", 5, "no Sentinel watches"),
     ] {
-        let mut servers = vec![Redis::start(Options::default()).await];
-        servers.push(start_replica(servers[0].port()).await);
-        until_replicated(&[&servers[0], &servers[1]]).await;
+        let mut servers = start_replicated(1).await;
         servers[0].cli(&["ACL", "SETUSER", "default", rule]).await;
         let patience = "sentinel down-after-milliseconds main 30000";
         let _sentinel = if has_sentinel { Some(Sentinel::start_with(servers[0].port(), patience).await) } else { None };
@@ -102,7 +101,56 @@ async fn behind_haproxy_a_dead_replica_is_awaited_for_thirty_seconds_only_if_sen
         let waited = killed_at.elapsed();
         println!("{finding}: the intake waited {waited:?}");
         assert!((seconds..seconds + 15).contains(&waited.as_secs()), "{finding}: {waited:?}");
+
+        // A new process has to wait as well, for longer than a write usually may.
+        let (status, output) = run_within(TIMEOUT, &["adopt"], &installation.variables()).await;
+        assert_eq!(status, 0, "{output}");
+
+        servers[0].cli(&["ACL", "SETUSER", "default", "-wait"]).await;
+        let (_, findings) = run(&["doctor", "--management-url", &receiver.url()], &installation.variables()).await;
+        assert!(findings.contains("WAIT is refused") && !findings.contains("writes wait"), "{findings}");
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_router_that_starts_during_a_failover_behind_a_proxy_loses_nothing() {
+    tokio::join!(start_router_during_failover(1), start_router_during_failover(2));
+}
+
+/// The proxy leads to the previous primary for as long as that accepts writes. HAProxy does so only for some connections.
+async fn start_router_during_failover(replicas: usize) {
+    let servers = start_replicated(replicas).await;
+    let previous = servers[0].port();
+    let sentinel = Sentinel::start_with(previous, "sentinel down-after-milliseconds main 30000").await;
+    let (proxy, receiver, rabbit) = tokio::join!(Proxy::to(previous), Receiver::ok(), Rabbit::shared());
+    let installation = Installation::new(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url());
+    let mut process = installation.serve().await;
+    create_endpoints(&process, &receiver, &[1]).await;
+    process.term(TIMEOUT).await;
+    let ledger = Traffic::start(rabbit.url(), TrafficPlan::new(1, 20)).finish().await;
+
+    until("the Sentinel knows the replicas", TIMEOUT, async || sentinel.replicating().await == replicas).await;
+    until("the failover begins", TIMEOUT, async || sentinel.fail_over().await).await;
+    let is_promoted = async || servers[0].info("replication").await.matches("state=online").count() < replicas;
+    until("a replica is promoted", TIMEOUT, is_promoted).await;
+    let _router = installation.clone().with("RECADERO_ROLES", "router").serve().await;
+    proxy.redirect_to(until_replicated(&Vec::from_iter(&servers)).await.port());
+    proxy.reset();
+
+    let _deliverer = installation.with("RECADERO_ROLES", "deliverer").serve().await;
+    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    ledger.verify(&receiver, &[1]).report(&[("replicas", replicas.into())]);
+}
+
+/// A primary, followed by its replicas.
+async fn start_replicated(replicas: usize) -> Vec<Redis> {
+    let mut servers = vec![Redis::start(Options::default()).await];
+    for _ in 0..replicas {
+        servers.push(start_replica(servers[0].port()).await);
+    }
+    until_replicated(&Vec::from_iter(&servers)).await;
+    servers
 }
 
 enum Load {
@@ -112,11 +160,8 @@ enum Load {
 }
 
 async fn with_sentinels(replicas: usize, failovers: usize, load: Load) {
-    let mut servers = vec![Redis::start(Options::default()).await];
-    for _ in 0..replicas {
-        servers.push(start_replica(servers[0].port()).await);
-    }
-    let first = until_replicated(&servers.iter().collect::<Vec<_>>()).await.port();
+    let servers = start_replicated(replicas).await;
+    let first = servers[0].port();
     // A busy machine must not cause further failovers.
     let start = |_| Sentinel::start_with(first, "sentinel down-after-milliseconds main 30000");
     let sentinels = join_all((0..3).map(start)).await;

@@ -6,6 +6,9 @@
 //!
 //! Behind a proxy, there are no witnesses. If Sentinels watch the primary, [`WATCHED_GRACE`] takes their place. During a
 //! failover, the proxy's address leads to both primaries, so the replicas of each are remembered by its history.
+//!
+//! A process that starts during such a failover has never seen the promoted replica. So it confirms nothing until a failover
+//! that began before its start would have shown; see [`Replicas::is_too_early`]. All times count from that start.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,6 +19,8 @@ pub const GRACE: Duration = Duration::from_secs(5);
 pub const WATCHED_GRACE: Duration = Duration::from_secs(30);
 /// When a replica is this late, the caller looks for Sentinels. They reconnect during a failover, so one look is too few.
 const LATE_AFTER: Duration = Duration::from_secs(2);
+/// The time from a promotion until the next replica leaves the replaced primary. Sentinels need about a second.
+const NEXT_LEAVES_WITHIN: Duration = Duration::from_secs(3);
 /// A replica that was given up is awaited again when it is at most this far behind. Replicas report once a second.
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(3);
 /// Without offsets, how often one `WAIT` includes the replicas that were given up.
@@ -36,6 +41,20 @@ pub struct Status {
     pub offset: u64,
     /// The replicas that have a full copy, each with the offset that it has confirmed.
     pub replicas: BTreeMap<String, u64>,
+    /// Whether it keeps a replication backlog. By default, it does until an hour after its last replica has left.
+    pub has_backlog: bool,
+}
+
+impl Status {
+    /// How long after the start of the process this can be the status of a primary that was replaced before that start.
+    fn doubted_for(&self, is_watched: bool) -> Duration {
+        match (self.replicas.is_empty(), is_watched) {
+            (true, true) if self.has_backlog => WATCHED_GRACE,
+            (true, false) if self.has_backlog => GRACE,
+            (false, true) => NEXT_LEAVES_WITHIN,
+            _ => Duration::ZERO,
+        }
+    }
 }
 
 /// The replicas of one primary.
@@ -82,9 +101,15 @@ impl Replicas {
         self.former = Some((Box::new(former), now));
     }
 
-    /// Whether a replica is late, and Sentinels on the primary would prolong its grace period.
-    pub fn looks_for_sentinels(&self, now: Duration) -> bool {
-        !self.is_watched && self.known.values().any(|replica| replica.is_late_by(LATE_AFTER, now))
+    /// Whether Sentinels on the primary would make writes wait longer.
+    pub fn looks_for_sentinels(&self, status: &Status, now: Duration) -> bool {
+        let has_late = self.known.values().any(|replica| replica.is_late_by(LATE_AFTER, now));
+        !self.is_watched && (has_late || now < status.doubted_for(true))
+    }
+
+    /// Without witnesses: whether a replica may have been promoted just before the process started.
+    pub fn is_too_early(&self, status: &Status, now: Duration) -> bool {
+        now < status.doubted_for(self.is_watched)
     }
 
     /// Records that Sentinels watch the primary.
@@ -213,7 +238,7 @@ mod tests {
 
     fn status(offset: u64, replicas: &[(&str, u64)]) -> Status {
         let replicas = replicas.iter().map(|(name, offset)| ((*name).to_owned(), *offset)).collect();
-        Status { history: "h".to_owned(), connects: 1, offset, replicas }
+        Status { history: "h".to_owned(), connects: 1, offset, replicas, has_backlog: true }
     }
 
     fn seconds(number: u64) -> Duration {
@@ -266,7 +291,7 @@ mod tests {
     fn a_watched_primary_waits_thirty_seconds_even_if_its_successor_answers_at_the_same_address() {
         let mut replicas = with_two();
         replicas.observe(&status(20, &[]), Some(0), seconds(1));
-        assert!(replicas.looks_for_sentinels(seconds(3)));
+        assert!(replicas.looks_for_sentinels(&status(20, &[("a", 20)]), seconds(3)));
         replicas.set_watched();
         replicas.observe(&Status { history: "promoted".to_owned(), ..status(10, &[]) }, Some(0), seconds(4));
         assert!(!replicas.are_enough(0) && !replicas.is_empty());
@@ -275,6 +300,20 @@ mod tests {
         let joined = Status { history: "promoted".to_owned(), ..status(10, &[("old", 10), ("b", 10)]) };
         replicas.observe(&joined, Some(2), seconds(12));
         assert!(replicas.are_enough(2));
+    }
+
+    #[test]
+    fn a_new_process_waits_only_as_long_as_an_earlier_promotion_can_be_hidden() {
+        for (status, plain, watched) in
+            [(Status::default(), 0, 0), (status(10, &[("a", 10)]), 0, 3), (status(10, &[]), 5, 30)]
+        {
+            let wait = |replicas: &Replicas| (0..60).filter(|it| replicas.is_too_early(&status, seconds(*it))).count();
+            let mut replicas = Replicas::default();
+            assert_eq!(wait(&replicas), plain);
+            assert_eq!(replicas.looks_for_sentinels(&status, seconds(0)), watched > 0);
+            replicas.set_watched();
+            assert_eq!(wait(&replicas), watched);
+        }
     }
 
     #[test]
