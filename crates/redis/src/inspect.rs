@@ -108,10 +108,7 @@ impl Inspector {
             Ok(()) => self.add(Severity::Ok, options.encryption.summary()),
             Err(error) => self.add(Severity::Problem, error.to_string()),
         }
-        self.check_durability(options).await;
-        if options.durability == Durability::Auto && !self.connector.has_failovers() {
-            self.findings.push(replication::inspect_single_address(&mut self.connection).await?);
-        }
+        self.check_durability(options).await?;
         self.check_permissions().await?;
         let all_partitions = self.keys.all_partitions(options.partitions);
         if self.connection.is_one_server()
@@ -148,25 +145,27 @@ impl Inspector {
     }
 
     /// Tries what `RECADERO_DURABILITY` needs.
-    async fn check_durability(&mut self, options: &Options) {
+    async fn check_durability(&mut self, options: &Options) -> Result<()> {
         let tried = match DurabilityCheck::choose(&mut self.connection, options.durability).await {
             Ok(Some(check)) => check.try_out(&self.connection, &self.keys, options.partitions).await,
             Ok(None) if options.durability == Durability::Auto => return self.check_wait().await,
-            Ok(None) => return,
+            Ok(None) => return Ok(()),
             Err(error) => Err(error),
         };
         match tried {
             Ok(()) => self.add(Severity::Ok, "the server confirms writes as RECADERO_DURABILITY requires"),
             Err(error) => self.add(Severity::Problem, error.to_string()),
         }
+        Ok(())
     }
 
-    async fn check_wait(&mut self) {
+    async fn check_wait(&mut self) -> Result<()> {
         let mut wait = redis::cmd("WAIT");
         wait.arg(0).arg(1);
         match self.connection.send_to_all_primaries(wait).await {
             Err(error) if is_command_unavailable(&error) => {
                 self.add(Severity::Warning, replication::refusal("WAIT", &error.to_string()));
+                return Ok(());
             }
             // Other checks report the cause.
             Err(_) => {}
@@ -181,6 +180,10 @@ impl Inspector {
                 }
             },
         }
+        if !self.connector.has_failovers() {
+            self.findings.push(replication::inspect_single_address(&mut self.connection).await?);
+        }
+        Ok(())
     }
 
     /// Version, role and persistence of one server.
