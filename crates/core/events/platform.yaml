@@ -8,6 +8,9 @@ event_types:
     uses:
       en: move deals in a CRM, notify sales, measure how long each stage takes
       es: mover oportunidades en un CRM, avisar a ventas, medir cuánto dura cada etapa
+    message:
+      en: "{contact}\nStage: {lifecycle}"
+      es: "{contact}\nEtapa: {lifecycle}"
     sample:
       contact:
         id: 1
@@ -32,6 +35,9 @@ event_types:
     uses:
       en: log calls in a CRM, store recordings and transcripts, follow up on missed calls
       es: registrar llamadas en un CRM, guardar grabaciones y transcripciones, devolver llamadas perdidas
+    message:
+      en: "Call with {contact}\nDuration: {call.durationSeconds} s"
+      es: "Llamada con {contact}\nDuración: {call.durationSeconds} s"
     sample:
       contact:
         id: 1

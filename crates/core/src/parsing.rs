@@ -3,6 +3,8 @@
 pub mod input;
 pub mod mail_address;
 #[doc(hidden)]
+pub mod masking;
+#[doc(hidden)]
 pub mod search_term;
 pub mod search_text;
 pub mod text;

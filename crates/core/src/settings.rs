@@ -1,6 +1,7 @@
 //! What operators and the owners of endpoints can set: the policy, subscriptions, pace, and which statuses count as
 //! delivered.
 
+pub mod body_format;
 pub mod pace;
 pub mod policy;
 pub mod subscription;

@@ -242,9 +242,30 @@ pub enum Bug {
     /// Logs lose their recent rows although borrowed events could go instead.
     #[doc(hidden)]
     LoanDisplacesLogs,
+    /// A full backlog drops an event for each new one.
+    #[doc(hidden)]
+    DropsOneByOne,
+    /// A backlog exceeds its limit by more than 1 %.
+    #[doc(hidden)]
+    SlackTooLarge,
+    /// Kept payloads never expire.
+    #[doc(hidden)]
+    PayloadOutlastsLog,
+    /// The payload of an event that has waited expires before its row in the log.
+    #[doc(hidden)]
+    PayloadExpiresEarly,
     /// A failure at the lowest pace keeps a gentle start from speeding up.
     #[doc(hidden)]
     SlowsAtLowestPace,
+    /// The 429 of a chat service counts in the error quota.
+    #[doc(hidden)]
+    BusyChannelCounts,
+    /// The 404 of a chat service is an ordinary failure.
+    #[doc(hidden)]
+    DeletedChannelRetried,
+    /// A chat service's rate does not apply.
+    #[doc(hidden)]
+    ChannelRateIgnored,
 }
 
 #[cfg(feature = "testing")]

@@ -4,6 +4,8 @@ pub mod access_tokens;
 mod authorization;
 pub mod batch;
 pub mod challenge;
+#[doc(hidden)]
+pub mod chat_body;
 pub mod client_certificate;
 pub mod guard;
 pub mod headers;

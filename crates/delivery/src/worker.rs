@@ -26,6 +26,7 @@ use crate::commits::CommitQueue;
 use crate::components::Components;
 use crate::egress::Judge;
 use crate::egress::postponed::PostponedLanes;
+use crate::known_configs::KnownConfigs;
 use crate::large_events::{self, LargeEvents};
 use crate::members::Members;
 use crate::memory::Delays;
@@ -49,6 +50,7 @@ pub struct WorkerContext {
     pub policy: Arc<Policy>,
     pub partitions: u16,
     pub commits: CommitQueue,
+    pub known_configs: KnownConfigs,
     pub endpoints: PreparedEndpoints,
     /// Says which deliverer owns which partition.
     pub members: Arc<Members>,
@@ -280,6 +282,7 @@ fn commit_of(lease: &Lease, handled: &HandledEvent, takes_next: bool, policy: &P
     let attempted = handled.attempted.as_ref();
     let retry_after =
         attempted.and_then(|attempted| attempted.retry_after).map(|wait| wait.min(policy.retry_after_max));
+    let retry_after = retry_after.map(|wait| wait.min(lease.config.format.retry_after_max()));
     let mut row = attempt_row(lease, handled.outcome, attempted, handled.signed_at);
     row.batch = handled.batch.as_ref().map(|batch| batch.label);
     row.kept_whole = row.is_split() && retry_after.is_some_and(|wait| !wait.is_zero());

@@ -6,7 +6,6 @@
 
 mod email_body;
 mod facts;
-mod masking;
 
 use std::sync::Arc;
 

@@ -307,6 +307,7 @@ impl RedisStore {
             endpoints_max: self.policy.limits.endpoints as usize,
             generations_max: LANE_GENERATIONS_MAX,
             rate: config.rate.map(rate_text),
+            chat_rate: config.format.rate(&config.url).map(rate_text),
             can_recover: config.recover,
             disabled_reason: disabled_reason.map(|reason| reason.as_str().to_owned()),
             certificate: certificate

@@ -128,7 +128,8 @@ pub(super) const ENDPOINT_KEYS: &[(&str, &str, &str)] = &[
     (
         "key",
         "hash",
-        "its record, its lanes' by `<generation>.<index>`, health, lane generations, statistics, the state of its log",
+        "its record, its lanes' by `<generation>.<index>`, health, lane generations, statistics, the state of its log, \
+         the rate of its chat service",
     ),
     ("log", "list", "the attempts log; see lua/include/attempts_log.lua"),
     ("log_failures", "list", "its older failed attempts; see lua/include/old_rows.lua"),
@@ -436,7 +437,7 @@ lua_enum! {
 
 lua_enum! {
     /// What a failed attempt says about the endpoint.
-    pub(super) enum ScopeCode as "scope" { Event = 0, Endpoint = 1, Gone = 2, TokenServer = 3 }
+    pub(super) enum ScopeCode as "scope" { Event = 0, Endpoint = 1, Gone = 2, TokenServer = 3, BusyChannel = 4 }
 }
 
 lua_enum! {

@@ -16,6 +16,7 @@ use std::time::Duration;
 use self::outage::{LastFailure, Trials};
 use super::attempt::{FailureReason, Outcome};
 use crate::process::clock::millis;
+use crate::settings::body_format::BodyFormat;
 use crate::settings::pace::Pace;
 use crate::settings::policy::GoneRule;
 
@@ -89,6 +90,13 @@ pub fn failure_scope(outcome: Outcome, status: Option<u16>, gone: GoneRule) -> F
         (FailureReason::Status | FailureReason::Blocked, _) => FailureScope::Event,
         _ => FailureScope::Endpoint,
     }
+}
+
+/// The same for an endpoint with a format. Chat services answer 404 when a channel or its URL was deleted.
+#[doc(hidden)]
+pub fn failure_scope_in(format: BodyFormat, outcome: Outcome, status: Option<u16>, gone: GoneRule) -> FailureScope {
+    let is_deleted = format.is_chat() && status == Some(404);
+    failure_scope(outcome, if is_deleted { Some(410) } else { status }, gone)
 }
 
 /// Returns when a waiting lane continues after the prober has succeeded. `position` is its place among those that wait,

@@ -16,6 +16,7 @@ mod plans;
 mod schema;
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -163,6 +164,8 @@ pub struct EventTypes {
     unknown: UnknownEventTypes,
     /// Whether `*` includes the unknown types that are accepted.
     has_unknown_in_all: bool,
+    /// The operator's messages for chat channels, by type.
+    messages: Arc<BTreeMap<String, Translations>>,
 }
 
 impl EventTypes {
@@ -209,6 +212,7 @@ impl EventTypes {
             built_in: built_in.len(),
             unknown: UnknownEventTypes::default(),
             has_unknown_in_all: false,
+            messages: Arc::default(),
         }
     }
 
@@ -222,6 +226,28 @@ impl EventTypes {
     #[must_use]
     pub fn with_unknown_in_all(self, has_unknown_in_all: bool) -> Self {
         Self { has_unknown_in_all, ..self }
+    }
+
+    /// Sets the operator's messages for chat channels.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_messages(self, messages: BTreeMap<String, Translations>) -> Self {
+        Self { messages: Arc::new(messages), ..self }
+    }
+
+    pub(super) fn message(&self, event_type: &str) -> Option<&Translations> {
+        self.messages.get(event_type)
+    }
+
+    /// The title of a type's messages: its name. The built-in names have the capitals of a menu, and lose them here.
+    pub(super) fn title(&self, event_type: &str, language: &str) -> String {
+        let name = self.description(event_type).map_or(event_type, |description| description.names.get(language));
+        match name.split_once(' ') {
+            Some((first, rest)) if names::NAMES.iter().any(|texts| texts.name[0] == name) => {
+                format!("{first} {}", rest.to_lowercase())
+            }
+            _ => name.to_owned(),
+        }
     }
 
     /// What becomes of events of other types.

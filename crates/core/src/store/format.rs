@@ -86,3 +86,7 @@ pub const FORMAT_ORDERED_LOG: u64 = 7;
 /// send them.
 #[doc(hidden)]
 pub const FORMAT_REPLAYS_WITHOUT_DISCARDED: u64 = 8;
+
+/// The first format with endpoints that get chat messages. A release of format 7 would send them the JSON of events.
+#[doc(hidden)]
+pub const FORMAT_CHAT: u64 = 8;

@@ -1,5 +1,6 @@
 //! The records that people configure and look up: workspaces, endpoints, attempts and dropped events.
 
+mod chat;
 #[cfg(any(test, feature = "testing"))]
 mod testing;
 
@@ -20,6 +21,7 @@ use crate::credentials::signing::{Secrets, SignedBy, SigningKey};
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, LaneId};
 use crate::reporting::notice::{DisableReason, DropReason};
 use crate::routing::conditions::Conditions;
+use crate::settings::body_format::BodyFormat;
 use crate::settings::pace::Rate;
 use crate::settings::policy::{OnExhausted, Policy};
 use crate::store::queued_event::QueuedEvent;
@@ -74,7 +76,7 @@ impl Retention {
     }
 }
 
-/// The configuration of an endpoint. The store itself reads `version`, `lanes`, `events`, `rate`, `recover`,
+/// The configuration of an endpoint. The store itself reads `version`, `lanes`, `events`, `rate`, `format`, `recover`,
 /// `external_id` and, in version 1, `unverified` and `starts_disabled`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Config {
@@ -128,6 +130,18 @@ pub struct Config {
     /// The time limit of its attempts. Without it, that of the operator applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_seconds: Option<u32>,
+    /// Whether it gets events, or messages for a chat service.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BodyFormat::is_json")]
+    pub format: BodyFormat,
+    /// The language of these messages.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub locale: Option<String>,
+    /// The last version with a chat format before the endpoint returned to JSON.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chat_until_version: Option<u64>,
     /// Whether the endpoint is created disabled. It says nothing about its status afterwards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub starts_disabled: bool,
@@ -186,6 +200,9 @@ impl Config {
             has_restored_id: false,
             batch: None,
             timeout_seconds: None,
+            format: BodyFormat::Json,
+            locale: None,
+            chat_until_version: None,
             contact_key: 0,
             created_ms: now_ms,
             updated_ms: now_ms,
@@ -198,19 +215,21 @@ impl Config {
         size_of::<Self>() + 2 * serde_json::to_vec(self).map_or(0, |json| json.len())
     }
 
-    /// The success rule that is in force: the endpoint's own if the operator allows one, or else the operator's.
+    /// The success rule that is in force: the endpoint's own if the operator allows one, or else that of its chat service, or
+    /// else the operator's.
     pub fn success_under(&self, policy: &Policy) -> SuccessRule {
-        self.success.filter(|_| policy.endpoint_success).unwrap_or(policy.success)
+        self.success.filter(|_| policy.endpoint_success).or(self.format.success()).unwrap_or(policy.success)
     }
 
     /// The policy with that rule and the endpoint's time limit, by which its failures are explained.
     pub fn policy_under<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
         let success = self.success_under(policy);
         let timeout = self.timeout_under(policy);
-        if success == policy.success && timeout == policy.timeout {
+        let is_for_chat = self.format.is_chat();
+        if success == policy.success && timeout == policy.timeout && !is_for_chat {
             return Cow::Borrowed(policy);
         }
-        Cow::Owned(Policy { success, timeout, ..policy.clone() })
+        Cow::Owned(Policy { success, timeout, is_for_chat, ..policy.clone() })
     }
 
     /// The time limit that is in force: the endpoint's own up to the operator's maximum, or else the operator's.

@@ -67,8 +67,12 @@ impl Search {
             found.workspaces.push(workspace.clone());
         }
         found.records += 1 + configs.len();
-        configs
-            .retain(|(id, config)| text.is(id.as_str()) || text.is_in(&config.url) || text.is_in(&config.description));
+        configs.retain(|(id, config)| {
+            text.is(id.as_str())
+                || text.is(&config.url)
+                || text.is_in(&config.searchable_url())
+                || text.is_in(&config.description)
+        });
         configs.sort_by(|(one, _), (other, _)| one.cmp(other));
         found.endpoints.extend(configs.into_iter().take(self.results_max).map(|(id, _)| (workspace.clone(), id)));
         if found.records < self.records_max && found.workspaces.len() + found.endpoints.len() < self.results_max {

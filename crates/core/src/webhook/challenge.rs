@@ -21,6 +21,7 @@ use super::{PreparedEndpoints, Sender, for_owner, probe};
 use crate::attempts::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed, SuccessRule};
 use crate::clock::millis;
 use crate::ids::{EventId, EventType, LaneId};
+use crate::settings::body_format::BodyFormat;
 use crate::store::lease::Lease;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::Endpoint;
@@ -74,10 +75,12 @@ pub async fn send_with(
     endpoints: PreparedEndpoints,
     success: SuccessRule,
     lane: LaneId,
-    endpoint: Endpoint,
+    mut endpoint: Endpoint,
     at: Duration,
     begin_by: Duration,
 ) -> Result<Result<(), Unconfirmed>, Postponed> {
+    // A program answers the challenge, even if it passes messages on to a chat.
+    endpoint.config.format = BodyFormat::Json;
     let challenge = format!("{:032x}", rand::random::<u128>());
     let lease = probe::lease(lane, endpoint, event(&challenge, millis(at)));
     let to_sign = STANDARD.encode(rand::random::<[u8; 32]>());

@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
+use url::Url;
+
 use super::owner_view::for_owner;
 use crate::attempts::attempt::{FinishedAttempt, Outcome};
 use crate::clock::millis;
+use crate::parsing::masking::mask_response;
 use crate::store::lease::Lease;
 use crate::store::records::AttemptRow;
 
@@ -22,8 +25,11 @@ pub fn attempt_row(
         Some((outcome, attempted)) => (*outcome, Some(attempted.as_ref())),
         None => (outcome, None),
     };
+    // Everyone who can read the log sees the response, and an error page can repeat the URL of a channel.
+    let channel = if lease.config.format.is_chat() { Url::parse(&lease.config.url).ok() } else { None };
+    let masked = |text: &str| channel.as_ref().map_or_else(|| text.to_owned(), |url| mask_response(text, url));
     let response_headers = match (outcome, attempted) {
-        (Outcome::Failed(_), Some(attempted)) => attempted.response_headers.clone(),
+        (Outcome::Failed(_), Some(attempted)) => masked(&attempted.response_headers),
         _ => String::new(),
     };
     let signed_ms = millis(signed_at);
@@ -35,7 +41,7 @@ pub fn attempt_row(
         duration_ms: attempted.map_or(0, |attempted| millis(attempted.duration)),
         outcome,
         status: attempted.and_then(FinishedAttempt::status),
-        excerpt: attempted.map(|attempted| attempted.excerpt().to_owned()).unwrap_or_default(),
+        excerpt: attempted.map(|attempted| masked(attempted.excerpt())).unwrap_or_default(),
         detail: attempted.map(FinishedAttempt::detail).unwrap_or_default(),
         remarks: attempted.map(|attempted| attempted.transport.remarks.clone()).unwrap_or_default(),
         response_headers,

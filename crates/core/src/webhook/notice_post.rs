@@ -7,23 +7,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use serde_json::{Value, json};
+use serde_json::Value;
 use url::Url;
 
 use super::custom_headers::CustomHeaders;
 use super::headers::{HeaderInput, build};
 use super::sign::Secret;
-use super::{BEGIN_WITHIN, Request, Sender, for_owner, status_with_code};
+use super::{BEGIN_WITHIN, Request, Sender, chat_body, for_owner, status_with_code};
 use crate::attempts::attempt::{FinishedAttempt, Postponed, SuccessRule};
 use crate::attempts::remark::Remark;
 use crate::clock::Clock;
 use crate::ids::{EventId, EventType, WorkspaceId};
 use crate::reporting::notice::Channel;
 use crate::store::notice_urls::NoticeUrl;
-
-/// The longest title and text that Slack accepts in a block.
-const SLACK_TITLE_CHARS_MAX: usize = 150;
-const SLACK_TEXT_CHARS_MAX: usize = 3_000;
 
 /// A notice as it is sent to URLs.
 pub struct NoticePost {
@@ -149,57 +145,23 @@ impl NoticePost {
         }
     }
 
-    /// The payload of an incoming webhook, with Block Kit. `text` is what notifications show.
     fn slack(&self) -> Value {
-        let plain = |text: &str, chars_max| json!({"type": "plain_text", "text": shorten(text, chars_max)});
-        let mut blocks = vec![
-            json!({"type": "header", "text": plain(&self.title, SLACK_TITLE_CHARS_MAX)}),
-            json!({"type": "section", "text": plain(&self.text, SLACK_TEXT_CHARS_MAX)}),
-        ];
-        if let Some(link) = &self.link {
-            blocks.push(json!({"type": "section", "text": {"type": "mrkdwn", "text": format!("<{link}>")}}));
-        }
-        let text = self.title.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
-        json!({"text": text, "blocks": blocks})
+        chat_body::slack(&self.title, &self.text, &self.title, self.link.as_deref())
     }
 
-    /// The payload of the workflow *When a Teams webhook request is received*: an Adaptive Card. A `TextRun` is shown as it
-    /// is, and a `TextBlock` would be read as Markdown.
     fn teams(&self) -> Value {
-        let paragraph = |text: &str, weight: &str| {
-            let run = json!({"type": "TextRun", "text": text, "weight": weight});
-            json!({"type": "RichTextBlock", "inlines": [run]})
-        };
-        let lines = self.text.lines().map(str::trim).filter(|line| !line.is_empty());
-        let body: Vec<_> = std::iter::once(paragraph(&self.title, "Bolder"))
-            .chain(lines.map(|line| paragraph(line, "Default")))
-            .collect();
-        let actions: Vec<_> =
-            self.link.iter().map(|link| json!({"type": "Action.OpenUrl", "title": "Recadero", "url": link})).collect();
-        let card = json!({
-            "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
-            "type": "AdaptiveCard",
-            "version": "1.4",
-            "body": body,
-            "actions": actions,
-        });
-        let attachment =
-            json!({"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": null, "content": card});
-        json!({"type": "message", "attachments": [attachment]})
-    }
-}
-
-/// Cuts a text after this many characters.
-fn shorten(text: &str, chars_max: usize) -> String {
-    match text.char_indices().nth(chars_max - 1) {
-        Some((end, last)) if end + last.len_utf8() < text.len() => format!("{}…", &text[..end]),
-        _ => text.to_owned(),
+        chat_body::teams(&self.title, &self.text, self.link.as_deref())
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::events::chat_message::shorten;
+
+    const SLACK_TEXT_CHARS_MAX: usize = 3_000;
 
     fn post() -> NoticePost {
         NoticePost {

@@ -17,12 +17,13 @@ use super::batch::Batch;
 use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
 use super::sign::{KeyPair, Secret};
-use super::{Request, Sender, authorization};
+use super::{Request, Sender, authorization, chat_body};
 use crate::attempts::attempt::{FailureReason, FinishedAttempt, Postponed};
 use crate::attempts::remark::Remark;
 use crate::clock::millis;
 use crate::credentials::custom_signature::CustomSignature;
 use crate::credentials::receiver_auth::ReceiverAuth;
+use crate::events::event_types::EventTypes;
 use crate::ids::EndpointId;
 use crate::settings::policy::Policy;
 use crate::store::lease::Lease;
@@ -39,6 +40,7 @@ pub struct PreparedEndpoints {
     signature: Option<Arc<CustomSignature>>,
     /// Without it, every attempt has the time limit of `sender`.
     policy: Option<Arc<Policy>>,
+    event_types: Arc<EventTypes>,
 }
 
 /// The two kinds are apart, so that any number of endpoints that are cheap to prepare does not evict the others.
@@ -66,7 +68,13 @@ impl PreparedEndpoints {
     /// Starts with no endpoints. Requests go through `sender`.
     pub fn new(sender: Arc<dyn Sender>) -> Self {
         let endpoints = Endpoints { plain: LruCache::sparse(ENDPOINTS_MAX), stateful: LruCache::sparse(ENDPOINTS_MAX) };
-        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender, signature: None, policy: None }
+        Self {
+            endpoints: Arc::new(Mutex::new(endpoints)),
+            sender,
+            signature: None,
+            policy: None,
+            event_types: Arc::new(EventTypes::new([])),
+        }
     }
 
     /// Adds a custom signature to all requests.
@@ -79,6 +87,13 @@ impl PreparedEndpoints {
     #[must_use]
     pub fn with_policy(self, policy: &Policy) -> Self {
         Self { signature: policy.signature.clone(), policy: Some(Arc::new(policy.clone())), ..self }
+    }
+
+    /// Sets the catalogue that has the messages for chat channels.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_event_types(self, event_types: Arc<EventTypes>) -> Self {
+        Self { event_types, ..self }
     }
 
     /// The configuration from which an endpoint was prepared. `None` if the endpoint is not prepared.
@@ -131,7 +146,8 @@ impl PreparedEndpoints {
         let traceparent = event.traceparent.as_deref().and_then(Traceparent::parse);
         let span = |trace: Traceparent| trace.attempt(&lease.lane.endpoint, &event.id, lease.attempt, at);
         let secrets = endpoint.signing_secrets(at);
-        let body = batch.map_or(&event.body, |batch| &batch.body);
+        let message = chat_body::of_event(&self.event_types, &lease.config, event);
+        let body = batch.map(|batch| &batch.body).or(message.as_ref()).unwrap_or(&event.body);
         let input = HeaderInput {
             event: &event.id,
             event_type: &event.event_type,

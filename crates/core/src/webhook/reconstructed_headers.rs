@@ -57,7 +57,8 @@ pub fn headers_with(
         None => custom_headers,
         Some(_) => custom_headers.with_authorization(HeaderValue::from_static(HIDDEN)),
     };
-    let body = event.and_then(|event| body(attempt, event));
+    // A message depends on the catalogue and the release, so it cannot be built again with certainty.
+    let body = if config.may_have_sent_message(row) { None } else { event.and_then(|event| body(attempt, event)) };
     let has_signed = |secret: &&SigningSecret| body.is_some() && row.signed_by.contains(secret.number);
     let signers: Vec<_> = config.secrets.iter().filter(has_signed).collect();
     let secrets: Vec<_> = signers.iter().map(|secret| Secret::from_text(&secret.text)).collect();

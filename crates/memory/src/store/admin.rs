@@ -316,7 +316,7 @@ fn set_record(state: &mut State, workspace: &WorkspaceId, record: &Workspace) {
             endpoint.release_lanes(&mut operation, Lane::is_held);
         }
         if endpoint.config.rate.is_none() {
-            endpoint.set_rate(record.rate, &mut operation);
+            endpoint.set_rate(endpoint.config.rate_under(record.rate), &mut operation);
         }
     }
 }

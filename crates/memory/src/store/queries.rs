@@ -74,7 +74,7 @@ impl QueryStore for MemoryStore {
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
         let state = self.lock();
         let endpoints = state.workspaces.values().flat_map(|workspace| workspace.endpoints.values());
-        let found = endpoints.filter(|endpoint| endpoint.id.as_str() == text || endpoint.config.url.contains(text));
+        let found = endpoints.filter(|endpoint| endpoint.id.as_str() == text || endpoint.config.url_matches(text));
         let found = found.map(|endpoint| (endpoint.workspace.clone(), endpoint.id.clone()));
         Ok(found.take(limit.min(PAGE_ROWS_MAX)).collect())
     }

@@ -8,6 +8,7 @@
 
 use askama::Template;
 use recadero_core::failures::FailureCause;
+use recadero_core::parsing::masking::{mask_response, mask_urls, masked_url};
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
@@ -17,7 +18,6 @@ use recadero_texts::{Locale, Mail, Occasion, Texts, fill, short_duration};
 use url::Url;
 
 use super::facts::{Facts, Lost};
-use super::masking::{mask_response, mask_urls, masked_url};
 
 /// The maximum length of a response excerpt, in characters and in lines.
 const EXCERPT_CHARS_MAX: usize = 300;
@@ -250,6 +250,7 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
         Occasion::Quota if is_shared => vec![texts.shared_quota],
         Occasion::QuotaWarning if facts.quota_used.is_some() => vec![texts.shared_quota_warning, texts.most_failures],
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
+        Occasion::Gone if policy.is_for_chat => vec![texts.channel_gone],
         Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
         Occasion::Expiring | Occasion::Behind | Occasion::Filling => {
             vec![(texts.opening)(occasion), (texts.after_deletion)(facts.archived_for(policy).is_some())]
@@ -311,6 +312,8 @@ fn how_to_catch_up(texts: &Mail, facts: &Facts, endpoint: &Endpoint) -> &'static
         texts.after_our_outage
     } else if endpoint.health.pace.start.is_some_and(|start| start.holds_back(endpoint.config.lanes, request_ms)) {
         texts.starting
+    } else if endpoint.config.format.is_chat() {
+        texts.channel_behind
     } else {
         texts.catch_up
     }

@@ -63,7 +63,12 @@ end
 endpoint.config_version, endpoint.changed = args.config_version, true
 local health = health_of(endpoint)
 health.has_own_rate = args.rate and 1 or 0
-set_rate(endpoint, args.rate or call('HGET', workspace.key, 'rate'))
+if args.chat_rate then
+  call('HSET', endpoint.key, 'chat_rate', args.chat_rate)
+else
+  call('HDEL', endpoint.key, 'chat_rate')
+end
+set_rate(endpoint, args.rate)
 local can_recover = args.can_recover and 1 or 0
 if health.can_recover ~= can_recover then
   health.can_recover = can_recover

@@ -42,6 +42,8 @@ declare_scripts! {
         generations_max: usize,
         /// The record `rate`, unless the endpoint has that of its workspace.
         rate: Option<String>,
+        /// The record `rate` of its chat service.
+        chat_rate: Option<String>,
         can_recover: bool,
         /// Why a new endpoint is disabled.
         disabled_reason: Option<String>,

@@ -11,8 +11,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::try_join;
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::health::FailureScope;
 use recadero_core::attempts::health::outage::Evidence;
-use recadero_core::attempts::health::{FailureScope, failure_scope};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::clock::millis;
 use recadero_core::ids::LaneId;
@@ -195,7 +195,7 @@ impl RedisStore {
             config: Some(commit.config.clone()),
             takeover_until_ms: 0,
         };
-        let mut claims = match self.claim_lanes(&[request]).await {
+        let mut claims = match self.claim_lanes(&[request], &mut [None]).await {
             // The commit has succeeded all the same. The next claim of the lane reports the cause.
             Err(StoreError::Refused(_)) => {
                 return self.give_back(&commit.lane, commit.token).await.map(|()| NextStep::Ready);
@@ -295,7 +295,8 @@ fn commit_arguments(commit: &Commit, policy: &Policy) -> CommitArguments {
         Outcome::Delivered => OutcomeCode::Delivered,
         Outcome::Skipped(_) => OutcomeCode::Skipped,
     };
-    let scope = match failure_scope(commit.outcome, commit.row.status, policy.gone) {
+    let scope = match commit.scope(policy) {
+        _ if commit.is_channel_busy() => ScopeCode::BusyChannel,
         FailureScope::Event => ScopeCode::Event,
         FailureScope::Endpoint => ScopeCode::Endpoint,
         FailureScope::Gone => ScopeCode::Gone,

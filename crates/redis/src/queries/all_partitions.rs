@@ -132,7 +132,7 @@ impl RedisStore {
         {
             for ((_, workspace), reply) in targets.iter().zip(scan.read_configs(&targets).await?) {
                 let configs = scan.decode_configs(workspace, reply)?.into_iter();
-                let matching = configs.filter(|(id, config)| id.as_str() == text || config.url.contains(text));
+                let matching = configs.filter(|(id, config)| id.as_str() == text || config.url_matches(text));
                 found.extend(matching.map(|(id, _)| (workspace.clone(), id)));
             }
         }

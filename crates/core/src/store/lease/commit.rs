@@ -7,6 +7,7 @@ use super::{Follower, Lease, Pool, ReadAhead, Token};
 use crate::attempts::attempt::Outcome;
 use crate::attempts::batch::{BatchVerdict, SentBatch};
 use crate::attempts::health::outage::Evidence;
+use crate::attempts::health::{FailureScope, failure_scope_in};
 use crate::attempts::retry::AfterFailure;
 use crate::ids::LaneId;
 use crate::settings::policy::Policy;
@@ -159,6 +160,18 @@ impl Commit {
             bytes: u32::try_from(bytes).unwrap_or(u32::MAX),
             followers: u16::try_from(self.followers.len()).unwrap_or(u16::MAX),
         })
+    }
+
+    /// What a failure says about the endpoint.
+    #[doc(hidden)]
+    pub fn scope(&self, policy: &Policy) -> FailureScope {
+        failure_scope_in(self.config.format, self.outcome, self.row.status, policy.gone)
+    }
+
+    /// Whether a chat service has asked for a pause. That uses an attempt, but does not count in the error quota.
+    #[doc(hidden)]
+    pub fn is_channel_busy(&self) -> bool {
+        self.config.format.is_chat() && self.row.status == Some(429)
     }
 
     /// What a failure says about an outage.

@@ -3,7 +3,7 @@
 
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::health::outage::Evidence;
-use recadero_core::attempts::health::{FailureScope, Probe, failure_scope};
+use recadero_core::attempts::health::{FailureScope, Probe};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::clock::millis;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
@@ -42,7 +42,7 @@ pub fn classify(endpoint: &EndpointState, commit: &Commit, operation: &Operation
 }
 
 fn is_excused(endpoint: &EndpointState, commit: &Commit, operation: &Operation<'_>) -> bool {
-    let is_gone = failure_scope(commit.outcome, commit.row.status, operation.policy.gone) == FailureScope::Gone;
+    let is_gone = commit.scope(operation.policy) == FailureScope::Gone;
     let has_failed = |other| endpoint.lanes.values().any(|lane| number(&lane.id) == other && lane.has_failed());
     !is_gone && endpoint.health.excuses(number(&commit.lane), commit.evidence(), has_failed, operation.now_ms)
 }
@@ -137,7 +137,7 @@ impl Recorder<'_, '_> {
     /// An attempt has failed, and its event is charged for it.
     pub fn record_failure(&mut self) -> Effect {
         let commit = self.commit;
-        let scope = failure_scope(commit.outcome, commit.row.status, self.operation.policy.gone);
+        let scope = commit.scope(self.operation.policy);
         let mut effect = Effect::default();
         if scope == FailureScope::Gone {
             self.disable_after_failure(DisableReason::Gone);

@@ -276,7 +276,7 @@ impl EndpointState {
     pub fn configure(&mut self, config: &Config, default_rate: Option<Rate>, operation: &mut Operation<'_>) {
         let has_changed = self.config.recover != config.recover;
         self.config = Arc::new(config.clone());
-        self.set_rate(config.rate.or(default_rate), operation);
+        self.set_rate(config.rate_under(default_rate), operation);
         if has_changed && self.disabled.is_some() {
             self.schedule_recovery(operation);
             self.choose_prober(operation);

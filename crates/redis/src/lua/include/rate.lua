@@ -2,9 +2,19 @@
 --@include health
 --@records rate
 
--- Sets the rate from the record `rate`; empty or nil for none. Lanes that wait for a token of the previous rate ask again.
-local function set_rate(endpoint, text)
-  local rate = read_rate(text)
+-- The rate that both the workspace and the chat service of an endpoint allow.
+local function default_rate(endpoint)
+  local workspace = read_rate(call('HGET', endpoint.workspace.key, 'rate'))
+  local chat = read_rate(call('HGET', endpoint.key, 'chat_rate'))
+  if not chat.interval_us then return workspace end
+  if not workspace.interval_us then return chat end
+  return {interval_us = math.max(workspace.interval_us, chat.interval_us), burst = math.min(workspace.burst, chat.burst)}
+end
+
+-- Sets the rate from the endpoint's own record `rate`, or the default without one. Lanes that wait for a token of the
+-- previous rate ask again.
+local function set_rate(endpoint, own)
+  local rate = own and read_rate(own) or default_rate(endpoint)
   local interval_us, burst = rate.interval_us or 0, rate.burst or 0
   local health = health_of(endpoint)
   if health.interval_us == interval_us and health.burst == burst then return end

@@ -1,4 +1,4 @@
-//! Keeps the path and the query of an endpoint's URL out of notices.
+//! Keeps the path and the query of an endpoint's URL out of notices, and those of a chat channel from readers.
 //!
 //! At most automation and chat services, whoever knows the URL can send to it. Notices are forwarded, and read in shared
 //! channels. Error pages and redirects often repeat the URL, in whole or in part, and in any encoding.
