@@ -263,6 +263,7 @@ fn deliverer(options: &Options, components: &Components, members: Arc<Members>) 
         clock: components.clock.clone(),
         telemetry: components.telemetry.clone(),
     };
+    let event_types = options.event_types.clone();
     let options = recadero_delivery::Options {
         member: options.name.clone(),
         partitions: options.partitions,
@@ -272,7 +273,7 @@ fn deliverer(options: &Options, components: &Components, members: Arc<Members>) 
         grace: options.grace,
         seed: options.seed,
     };
-    Deliverer::new(options, components, members)
+    Deliverer::with_event_types(options, components, members, event_types)
 }
 
 fn router(queue: usize, options: &Options, components: &Components, announcer: Announcer) -> Router {

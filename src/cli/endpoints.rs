@@ -303,7 +303,7 @@ mod tests {
         // Fields with their default values are left out or empty.
         let Value::Object(workspace) = serde_json::to_value(&file.workspaces[0]).expect("JSON") else { panic!() };
         let Value::Object(endpoint) = workspace["endpoints"][0].clone() else { panic!() };
-        assert_eq!((workspace.len(), endpoint.len()), (9, 21), "add new fields to the example");
+        assert_eq!((workspace.len(), endpoint.len()), (9, 22), "add new fields to the example");
         for (name, value) in workspace.iter().chain(&endpoint) {
             let is_default = value.is_null() || *value == "" || *value == (name == "keep_payloads");
             assert!(!is_default, "{name} has no example");

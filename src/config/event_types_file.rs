@@ -13,9 +13,10 @@
 //! - It is a valid event that already has `event_type` and `event_id`.
 //! - It does not match the schema until those two fields are added.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use recadero_core::events::chat_message::check_template;
 use recadero_core::events::event;
 use recadero_core::events::event::{Header, PublishedMessage};
 use recadero_core::events::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
@@ -60,6 +61,8 @@ pub struct EventTypesFile {
     pub descriptions: Vec<Description>,
     /// Whether the built-in types exist besides, if the file says so.
     pub built_in: Option<bool>,
+    /// The messages for chat channels, by type.
+    messages: BTreeMap<String, Translations>,
     /// By the index of their descriptions.
     undecided: Vec<(usize, Undecided)>,
 }
@@ -80,7 +83,12 @@ impl EventTypesFile {
             let Description { event_type, sample, .. } = &mut self.descriptions[index];
             let has_source = sources.as_slice().iter().any(|source| source.may_have_type(event_type.as_str()));
             match undecided {
-                Undecided::Either { payload } if has_source => *sample = payload,
+                Undecided::Either { payload } if has_source => {
+                    *sample = payload;
+                    if let Some(message) = self.messages.get(event_type.as_str()) {
+                        check_message(event_type, message, sample)?;
+                    }
+                }
                 Undecided::OnlyPayload { problem } if !has_source => {
                     return Err(format!(
                         "{event_type}: {problem}; if its events come from a source, set from_source: true"
@@ -94,10 +102,11 @@ impl EventTypesFile {
 
     /// The catalogue of an installation with this file, and with these further types.
     pub fn with_extra(self, extra: impl IntoIterator<Item = EventType>) -> EventTypes {
-        match self.built_in {
+        let types = match self.built_in {
             Some(false) => EventTypes::without_built_in(extra, self.descriptions),
             _ => EventTypes::with_descriptions(extra, self.descriptions),
-        }
+        };
+        types.with_messages(self.messages)
     }
 }
 
@@ -117,6 +126,8 @@ struct Entry {
     names: Option<Texts>,
     #[serde(default, deserialize_with = "texts")]
     uses: Option<Texts>,
+    #[serde(default, deserialize_with = "texts")]
+    message: Option<Texts>,
     sample: Option<Sample>,
     from_source: Option<bool>,
     schema: Option<Json>,
@@ -174,13 +185,19 @@ fn parse(text: &str, is_json: bool) -> Result<EventTypesFile, String> {
     }
     let mut names = BTreeSet::new();
     let mut file = EventTypesFile { built_in: catalogue.built_in, ..EventTypesFile::default() };
-    for (index, entry) in catalogue.event_types.into_iter().enumerate() {
+    for (index, mut entry) in catalogue.event_types.into_iter().enumerate() {
         let event_type = check::event_type(&clean(&entry.event_type))?;
         if !names.insert(event_type.clone()) {
             return Err(format!("{event_type}: is listed twice"));
         }
+        let message = entry.message.take();
         let described = describe(event_type.clone(), entry, is_large(text, count));
         let (description, undecided) = described.map_err(|problem| format!("{event_type}: {problem}"))?;
+        if let Some(Texts { en, es }) = message {
+            let message = Translations { es: es.unwrap_or_else(|| en.clone()), en };
+            check_message(&event_type, &message, &description.sample)?;
+            file.messages.insert(event_type.to_string(), message);
+        }
         file.descriptions.push(description);
         file.undecided.extend(undecided.map(|undecided| (index, undecided)));
     }
@@ -235,6 +252,13 @@ fn translations(field: &str, Texts { en, es }: Texts) -> Result<Translations, St
         }
     }
     Ok(Translations { en, es })
+}
+
+fn check_message(event_type: &EventType, message: &Translations, sample: &str) -> Result<(), String> {
+    ["en", "es"].into_iter().try_for_each(|language| {
+        check_template(message.get(language), sample)
+            .map_err(|problem| format!("{event_type}: message.{language} {problem}"))
+    })
 }
 
 fn check_plans(plans: Vec<String>) -> Result<Vec<String>, String> {

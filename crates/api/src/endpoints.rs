@@ -24,6 +24,7 @@ use crate::request::path::{EndpointPath, WorkspacePath};
 use crate::{Code, Problem, ProblemReason, Service, audit, problem};
 
 pub mod across;
+pub(crate) mod chat;
 pub mod check;
 pub mod create;
 pub(crate) mod egress_outage;
@@ -140,7 +141,7 @@ pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Resul
     let forecast = service.forecast(&at.workspace, &endpoint).await?;
     let discard = service.discard(&at.workspace, &endpoint).await?;
     let mut view = EndpointView::tagged(endpoint, &service);
-    view.body.lost = lost.map(Into::into);
+    view.body.lost = lost.map(|lost| lost::LostView::new(lost, service.can_exclude_discarded()));
     if let Some(discard) = discard {
         view.body.health.add_discard(discard);
     }
@@ -199,8 +200,9 @@ pub async fn delete(
 /// With `after`, the named event and all earlier ones leave the lanes, the dropped list and the sequence, without a
 /// notice. The later events keep their numbers. If a resent copy of the named event waits, the id means the original,
 /// and the copy is still sent. If the original can no longer be found, the response is 409: name another event. A
-/// request that fails midway can be repeated. A very long backlog takes several requests: each gets 503 `timed_out`,
-/// and the next one continues.
+/// request that fails midway can be repeated. If a very long backlog outlasts the request, it gets 503 `timed_out`,
+/// and the next one continues. If several waiting events have the id, it means the oldest of them, but the newest
+/// 100,000 events are searched before older ones.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/enable",
@@ -318,6 +320,7 @@ impl Service {
             known.check(before.version)?;
             let now_ms = self.now_ms();
             edit(&mut endpoint.config, now_ms)?;
+            self.complete_locale(workspace, &mut endpoint.config).await?;
             let is_changed = endpoint.config != before;
             if is_changed {
                 endpoint.config.version += 1;
@@ -341,7 +344,9 @@ impl Service {
                 }
             }
             settings.require_format(self)?;
-            if endpoint.config.url != before.url && !before.unverified && new_url == NewUrl::Challenged {
+            // The URL of a channel was never challenged, and needs that as soon as it has another format.
+            let is_unproven = endpoint.config.url != before.url || before.is_on_chat_host();
+            if is_unproven && !before.unverified && new_url == NewUrl::Challenged {
                 self.verify_url(workspace, &endpoint).await?;
             }
             match self.store.put_endpoint(workspace, id, &endpoint.config).await? {
@@ -380,7 +385,8 @@ impl Service {
 
     /// Returns an endpoint, or the error `not_found`.
     pub async fn endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
-        let endpoint = self.store.endpoint(workspace, id).await?;
+        let mut endpoint = self.store.endpoint(workspace, id).await?;
+        chat::mask_for_reader(endpoint.as_mut_slice());
         self.check_egress(endpoint.as_slice()).await;
         endpoint.ok_or_else(Problem::no_endpoint)
     }
@@ -394,7 +400,8 @@ impl Service {
 
     /// All endpoints of a workspace, in the order of their creation.
     pub async fn endpoints(&self, workspace: &WorkspaceId) -> Result<Vec<Endpoint>, Problem> {
-        let endpoints = self.store.endpoints(workspace).await?;
+        let mut endpoints = self.store.endpoints(workspace).await?;
+        chat::mask_for_reader(&mut endpoints);
         self.check_egress(&endpoints).await;
         Ok(endpoints)
     }
@@ -404,7 +411,8 @@ impl Service {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
-        let endpoints = self.store.endpoints_among(workspace, ids).await?;
+        let mut endpoints = self.store.endpoints_among(workspace, ids).await?;
+        chat::mask_for_reader(&mut endpoints);
         self.check_egress(&endpoints).await;
         Ok(endpoints)
     }

@@ -12,6 +12,8 @@ workspaces:                       # workspaces that are not listed do not change
         events: [message.sent, contact.created] # required; ['*'] means all types
         id: ep_7Jd0cVbA2kQ                      # finds the endpoint if its URL changes
         conditions: {message.sent: {sender: {source: [user]}}}  # only these events of a type
+        format: json                            # slack, teams or discord get messages, and no batches; default: json
+        locale: es                              # the language of these messages; default: the workspace's
         description: To the CRM
         lanes: 4                                # events that are delivered at the same time; default: 1
         headers: {X-Api-Key: secret}            # [X-Api-Key] keeps the current value

@@ -10,6 +10,7 @@ use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{WORKSPACE_RULE, WorkspaceId};
 use recadero_core::parsing::input::typed::{clean, trim};
 use recadero_core::routing::conditions::PatternJson;
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::OnExhausted;
 use recadero_core::settings::success::SuccessRule;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
@@ -137,6 +138,12 @@ pub struct Endpoint {
     pub external_id: Option<String>,
     /// The URL that events are sent to.
     pub url: String,
+    /// Whether it gets events, or messages for a chat service.
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "BodyFormat::is_json")]
+    pub format: BodyFormat,
+    /// The language of these messages. Without it, the current one stays, and a new endpoint gets that of its workspace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub locale: Option<String>,
     /// The subscribed event types.
     pub events: Vec<String>,
     /// Conditions on the content of events, by event type.

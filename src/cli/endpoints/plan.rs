@@ -252,6 +252,8 @@ fn compared_fields(endpoint: &Endpoint, other: &Endpoint, current: &Endpoint) ->
     let mut fields = Value::Object(fields);
     fields["url"] = json!(normalized(&endpoint.url));
     fields["events"] = json!(endpoint.events.iter().collect::<BTreeSet<_>>());
+    fields["format"] = json!(endpoint.format);
+    fields["locale"] = json!(endpoint.locale.as_ref().or(current.locale.as_ref()));
     fields["conditions"] = json!(endpoint.conditions);
     fields["on_exhausted"] = json!(endpoint.own_on_exhausted(current));
     fields["recover"] = json!(endpoint.recover.unwrap_or(current.recover_by_default));

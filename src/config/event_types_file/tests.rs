@@ -201,3 +201,10 @@ fn a_file_beyond_the_limits_is_refused() {
     let problem = read(file.path().to_str().expect("UTF-8")).expect_err("too large");
     assert!(problem.ends_with("is larger than 8388608 bytes"), "{problem}");
 }
+
+#[test]
+fn a_mistake_in_a_message_names_its_type_and_language() {
+    let entry =
+        "event_types: [{event_type: a.b, names: A, sample: {id: 1}, message: {en: 'No. {id}', es: 'N.º {di}'}}]";
+    assert!(one(entry).unwrap_err().starts_with("a.b: message.es has {di}, which the sample lacks"));
+}

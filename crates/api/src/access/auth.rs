@@ -18,6 +18,7 @@ use crate::access::operations::{Operation, PUBLISH};
 use crate::access::scopes::Scopes;
 use crate::access::signing_keys::{KeyIndex, SigningKeys};
 use crate::console::console_session::Session;
+use crate::endpoints::chat::MAY_WRITE;
 use crate::serve::ClientAddress;
 use crate::{Code, Problem, ProblemReason, Service, StaffGrant, audit};
 
@@ -194,7 +195,8 @@ pub async fn perform(
 ) -> Result<Response, Problem> {
     operation.check(proof.access())?;
     request.extensions_mut().insert(proof.access().clone());
-    Ok(audit::record(service, operation, proof.actor(), proof.is_console(), request, next).await)
+    let recorded = audit::record(service, operation, proof.actor(), proof.is_console(), request, next);
+    Ok(MAY_WRITE.scope(proof.access().may_write(), recorded).await)
 }
 
 /// The middleware before every route of the API. Responds with 401 without a valid token.

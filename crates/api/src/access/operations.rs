@@ -121,6 +121,7 @@ pub const OPERATIONS: &[Operation] = &[
     of("POST", "/console/workspaces/{workspace}/notices/{channel}/test", WRITE, Some(TestSent)),
     of("POST", "/console/workspaces/{workspace}/endpoints/new", WRITE, Some(EndpointCreated)),
     of("POST", "/console/workspaces/{workspace}/endpoints/check", WRITE, None),
+    of("POST", "/console/workspaces/{workspace}/endpoints/preview", WRITE, None),
     of("GET", "/console/workspaces/{workspace}/endpoints/{endpoint}/created", WRITE, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/match", MATCH, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/edit", WRITE, Some(EndpointChanged)),

@@ -21,6 +21,7 @@ use recadero_core::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLim
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::parsing::mail_address::MAIL_ADDRESS_BYTES_MAX;
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::OnExhausted;
 use recadero_core::settings::subscription::ALL_EVENTS;
@@ -235,6 +236,29 @@ pub fn success() -> Schema {
         .item(ObjectBuilder::new().schema_type(Type::Null).build())
         .build()
         .into()
+}
+
+pub fn body_format() -> Object {
+    let description = "What the endpoint gets: `json` is the event itself, and the default. `slack`, `teams` and `discord` \
+        are a readable message for that service, whose success rule and rate then apply. They cannot be combined with \
+        `batch`, and need storage format 8.";
+    let names = BodyFormat::ALL.map(|format| Some(format.as_str())).into_iter().chain([None]);
+    ObjectBuilder::new()
+        .schema_type(or_null(Type::String))
+        .enum_values(Some(names))
+        .description(Some(description))
+        .build()
+}
+
+pub fn message_locale() -> Object {
+    let description =
+        "The language of chat messages. Without it, the endpoint stores the current one of its workspace.";
+    let names = [Some("en"), Some("es"), None];
+    ObjectBuilder::new()
+        .schema_type(or_null(Type::String))
+        .enum_values(Some(names))
+        .description(Some(description))
+        .build()
 }
 
 pub fn timeout_seconds() -> Object {

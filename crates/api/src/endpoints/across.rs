@@ -12,9 +12,9 @@ use axum::extract::State;
 use futures_util::{StreamExt, stream};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::{EndpointId, WorkspaceId};
-use recadero_core::store::damage::{Omissions, StorePart};
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::damage::Omissions;
 use recadero_core::store::records::Endpoint;
-use recadero_core::store::{PAGE_ROWS_MAX, StoreError};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -142,7 +142,9 @@ impl Service {
             }
         }
         let read = async |(workspace, ids): (&WorkspaceId, Vec<EndpointId>)| {
-            let endpoints = self.readable_among(workspace, &ids, omissions).await;
+            let mut endpoints = omissions.endpoints_among(&*self.store, workspace, &ids).await;
+            self.check_egress(&endpoints).await;
+            super::chat::mask_for_reader(&mut endpoints);
             let keyed = endpoints.into_iter().map(|endpoint| ((workspace.clone(), endpoint.id.clone()), endpoint));
             keyed.collect::<Vec<_>>()
         };
@@ -150,31 +152,5 @@ impl Service {
         let mut endpoints: BTreeMap<_, _> = endpoints.into_iter().flatten().collect();
         let in_order = wanted.iter().filter_map(|key| endpoints.remove_entry(key));
         in_order.map(|((workspace, _), endpoint)| (workspace, endpoint)).collect()
-    }
-
-    /// Reads endpoints of a workspace. If the store refuses that, each is read by itself.
-    async fn readable_among(
-        &self,
-        workspace: &WorkspaceId,
-        ids: &[EndpointId],
-        omissions: &Omissions,
-    ) -> Vec<Endpoint> {
-        let result = self.store.endpoints_among(workspace, ids).await;
-        self.check_egress(result.as_deref().unwrap_or_default()).await;
-        if !matches!(result, Err(StoreError::Refused(_))) {
-            return omissions.unless_failed(result, || StorePart::Workspace(workspace.clone())).unwrap_or_default();
-        }
-        let mut endpoints = Vec::new();
-        for id in ids {
-            let part = || StorePart::Endpoint(workspace.clone(), id.clone());
-            match omissions.unless_damaged(self.store.endpoint(workspace, id).await, part) {
-                Ok(endpoint) => endpoints.extend(endpoint.flatten()),
-                Err(error) => {
-                    omissions.add(&StorePart::Workspace(workspace.clone()), &error);
-                    break;
-                }
-            }
-        }
-        endpoints
     }
 }

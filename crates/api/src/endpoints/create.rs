@@ -82,7 +82,7 @@ impl Service {
         let recover = create.recover.0.unwrap_or(self.policy.recover_by_default);
         let mut config = Config { version: 0, recover, ..Config::initial(String::new(), Vec::new(), now_ms) };
         Settings::apply(self, &mut config, &create.to_patch(), Target::New, now_ms)?;
-        let must_verify = self.policy.verify_urls && import.fields().is_empty();
+        let must_verify = self.policy.verify_urls && import.fields().is_empty() && !config.is_on_chat_host();
         Ok(Config {
             version: 1,
             past_urls: Vec::new(),
@@ -105,7 +105,8 @@ impl Service {
         let request = serde_json::to_string(&create).expect("texts and numbers are JSON");
         let (imported, ignores_plan) = (create.import().fields(), create.ignore_plan);
         let restored_id = create.id.clone().map(EndpointId::trusted);
-        let config = self.new_config(create)?;
+        let mut config = self.new_config(create)?;
+        self.complete_locale(workspace, &mut config).await?;
         Settings::of(&config).require_format(self)?;
         if !ignores_plan {
             self.require_plan(workspace).await?;

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use recadero_core::routing::conditions::PatternJson;
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::OnExhausted;
 use recadero_core::settings::success::SuccessRule;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -169,6 +170,10 @@ requests! {
     success: Option<SuccessRule>,
     #[schema(schema_with = schemas::timeout_seconds)]
     timeout_seconds: Option<Integer<u32>>,
+    #[schema(schema_with = schemas::body_format)]
+    format: Option<BodyFormat>,
+    #[schema(schema_with = schemas::message_locale)]
+    locale: Option<String>,
     #[schema(schema_with = schemas::import::external_id)]
     external_id: Option<String>,
     #[schema(schema_with = schemas::import::secret)]

@@ -9,13 +9,15 @@ use recadero_core::settings::policy::OnExhausted;
 use recadero_core::settings::subscription::wildcard_prefix;
 use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::format::{
-    FORMAT_BATCHES, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_TIMEOUTS, FORMAT_WILDCARD_CONDITIONS, FORMAT_WILDCARDS,
+    FORMAT_BATCHES, FORMAT_CHAT, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_TIMEOUTS, FORMAT_WILDCARD_CONDITIONS,
+    FORMAT_WILDCARDS,
 };
 use recadero_core::store::records::Config;
 use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
 use recadero_core::webhook::sign::Secret;
 use serde::Serialize;
 
+use super::chat;
 use super::public_key::set_ed25519;
 use super::requests::{Patch, without_removals};
 use crate::request::fields;
@@ -66,7 +68,7 @@ impl Settings {
         #[rustfmt::skip]
         let Patch {
             url, events, conditions, description, lanes, headers, auth, client_certificate, ed25519, rate, batch, recover,
-            on_exhausted, success, timeout_seconds, ed25519_key,
+            on_exhausted, success, timeout_seconds, format, locale, ed25519_key,
             // The import sets these.
             external_id: _, secret: _, previous_secret: _, previous_secret_until: _, older_secrets: _,
         } = patch;
@@ -126,6 +128,13 @@ impl Settings {
             let stored = if target == Target::Unknown { seconds } else { config.timeout_seconds };
             config.timeout_seconds = errors.check(check_timeout(service, seconds, stored));
         }
+        if let Some(format) = format {
+            config.change_format(format.unwrap_or_default());
+        }
+        if let Some(locale) = locale {
+            config.locale = errors.check(locale.clone().map(fields::locale).transpose());
+        }
+        errors.check(chat::check(config));
         // An imported key turns the signatures on.
         if let (Some(is_on), None | Some(None)) = (ed25519, ed25519_key) {
             set_ed25519(config, *is_on, version);
@@ -145,9 +154,9 @@ impl Settings {
         #[rustfmt::skip]
         let Config {
             url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate, recover, batch,
-            on_exhausted, success, timeout_seconds, external_id, secrets,
+            on_exhausted, success, timeout_seconds, format, locale, external_id, secrets,
             // No patch sets these.
-            version: _, past_urls: _, starts_disabled: _, has_restored_id: _,
+            version: _, past_urls: _, starts_disabled: _, has_restored_id: _, chat_until_version: _,
             unverified: _, contact_key: _, created_ms: _, updated_ms: _,
         } = config;
         // The release of format 3 would neither route nor send the events.
@@ -185,6 +194,8 @@ impl Settings {
             Setting::new("on_exhausted", on_exhausted).needs(FORMAT_HOLDING, holds, OnExhausted::Hold.as_str()),
             Setting::new("success", success).needs(FORMAT_IMPORTS, success.is_some(), "a rule of the endpoint"),
             Setting::new("timeout_seconds", timeout_seconds).needs(FORMAT_TIMEOUTS, has_timeout, "an own timeout"),
+            Setting::new("format", format).needs(FORMAT_CHAT, format.is_chat(), format.as_str()),
+            Setting::new("locale", locale).needs(FORMAT_CHAT, locale.is_some(), "a language of messages"),
             Setting::new("external_id", external_id).needs(FORMAT_IMPORTS, external_id.is_some(), "an external id"),
             // Its value is not compared, because a rotation has an action of its own in the audit log.
             Setting::new("secret", &()).needs(

@@ -36,8 +36,16 @@ pub struct EndpointView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     external_id: Option<String>,
-    /// The URL that events are delivered to.
+    /// The URL that events are delivered to. The path of a chat channel is masked unless the token can change endpoints.
     url: String,
+    /// `json` if the endpoint gets events as they are, or the chat service for which it gets messages: `slack`, `teams` or
+    /// `discord`.
+    #[schema(required = false)]
+    format: &'static str,
+    /// The language of chat messages. Left out if the endpoint has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    locale: Option<String>,
     /// The event types that are delivered. `*` stands for all of them.
     #[schema(value_type = Vec<String>)]
     events: Vec<EventType>,
@@ -57,7 +65,7 @@ pub struct EndpointView {
     client_certificate: Option<CertificateView>,
     /// Whether events are also signed with Ed25519.
     ed25519: bool,
-    /// The highest rate at which events are sent. Null if the rate of the workspace applies.
+    /// The highest rate at which events are sent. Null if the rate of the workspace or the chat service applies.
     rate: Option<RateView>,
     /// The limits of batches. Null if each event has a request of its own.
     batch: Option<BatchView>,
@@ -153,7 +161,8 @@ pub struct EndpointView {
 #[derive(Serialize, ToSchema)]
 #[schema(as = Disabled)]
 struct DisabledView {
-    /// `quota` if there were too many failed attempts, `gone` if the receiver answered with the status 410 (Gone),
+    /// `quota` if there were too many failed attempts, `gone` if the receiver answered with the status 410 (Gone)
+    /// or a chat service with 404,
     /// `exhausted` if an event is held after its last attempt, `unverified` if the receiver has not confirmed the URL yet, or
     /// `manual`.
     #[schema(value_type = String)]
@@ -198,9 +207,9 @@ impl EndpointView {
         #[rustfmt::skip]
         let Config {
             external_id, url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate,
-            batch, recover, on_exhausted, success, timeout_seconds, created_ms, updated_ms,
+            batch, recover, on_exhausted, success, timeout_seconds, format, locale, created_ms, updated_ms,
             // These are secret or internal.
-            version: _, past_urls: _, secrets: _, starts_disabled: _, has_restored_id: _,
+            version: _, past_urls: _, secrets: _, starts_disabled: _, has_restored_id: _, chat_until_version: _,
             unverified: _, contact_key: _,
         } = endpoint.config;
         Self {
@@ -209,6 +218,8 @@ impl EndpointView {
             success,
             timeout_seconds,
             url,
+            format: format.as_str(),
+            locale,
             events,
             conditions,
             description,

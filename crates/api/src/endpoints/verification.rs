@@ -3,6 +3,7 @@
 //! - A new endpoint is stored first, disabled and marked as unverified, because its receiver needs the secret to check the
 //!   request. Enabling it repeats the challenge.
 //! - The new URL of a verified endpoint is challenged before it is stored. If that fails, nothing changes.
+//! - A chat channel cannot answer. A URL on its service's own hosts counts as verified while the endpoint has that format.
 //!
 //! A challenge belongs to one request and is stored nowhere. If the process ends before the answer is recorded, the endpoint
 //! is as it was.
@@ -25,8 +26,8 @@ impl Service {
     pub(super) async fn verify_endpoint(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<(), Problem> {
         self.verify_url(workspace, endpoint).await?;
         let edit = |config: &mut Config, _| {
-            // The URL was changed in the meantime, and nobody has confirmed the new one.
-            if config.url != endpoint.config.url {
+            // The URL or the format was changed in the meantime, and nobody has confirmed the new one.
+            if config.url != endpoint.config.url || config.format != endpoint.config.format {
                 return Err(concurrent_change());
             }
             config.unverified = false;
@@ -37,7 +38,7 @@ impl Service {
 
     /// Sends a challenge to the URL of an endpoint. Returns an error if it is not returned.
     pub(super) async fn verify_url(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<(), Problem> {
-        if !self.policy.verify_urls {
+        if !self.policy.verify_urls || endpoint.config.is_on_chat_host() {
             return Ok(());
         }
         let timeout = endpoint.config.timeout_under(&self.policy);

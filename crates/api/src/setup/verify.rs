@@ -16,16 +16,17 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use recadero_core::credentials::custom_signature::CustomSignature;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::webhook::chat_body;
 use recadero_core::webhook::header_names::{
     WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_EVENT_ID, X_WEBHOOK_SIGNATURE,
 };
 use recadero_core::webhook::sign::{Context, Diagnosis, Secret, TOLERANCE, Verdict, diagnose_with};
+use recadero_history::FRONT;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::document::schemas;
-use crate::history::lookup::FRONT;
 use crate::library::Api;
 use crate::request::body::Body;
 use crate::request::path::EndpointPath;
@@ -262,7 +263,8 @@ impl Service {
         if let Some(event) = event {
             // An event that was sent does not wait far from the front.
             let located = self.store.look_up(workspace, id, &event, FRONT).await?.found();
-            evidence.sent_body = located.map(|located| located.event.body);
+            evidence.sent_body =
+                located.map(|it| chat_body::of_event(&self.event_types, &config, &it.event).unwrap_or(it.event.body));
         }
         for other in self.store.endpoints(workspace).await?.iter().filter(|other| other.id != *id) {
             let secrets = other.config.secrets.iter().map(|secret| Secret::from_text(&secret.text));

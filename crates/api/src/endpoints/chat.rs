@@ -1,0 +1,49 @@
+//! Endpoints with a chat format: their checks, their language, and who sees their URLs.
+//!
+//! A URL is masked where the service reads its endpoint, so that no response or page can forget it. Whoever gets a masked
+//! configuration cannot store one.
+
+use recadero_core::ids::WorkspaceId;
+use recadero_core::store::records::{Config, Endpoint};
+
+use crate::{Code, Problem, ProblemReason, Service};
+
+tokio::task_local! {
+    /// Whether the caller of the current request can change endpoints.
+    pub(crate) static MAY_WRITE: bool;
+}
+
+/// Masks the URLs of channels, if the current request is that of a reader.
+pub(crate) fn mask_for_reader(endpoints: &mut [Endpoint]) {
+    if MAY_WRITE.try_with(|may_write| !may_write).unwrap_or(false) {
+        endpoints.iter_mut().for_each(|endpoint| endpoint.config.mask_channel_urls());
+    }
+}
+
+/// Refuses what cannot be combined with a chat format.
+pub(super) fn check(config: &Config) -> Result<(), Problem> {
+    if config.format.is_json() {
+        return Ok(());
+    }
+    if config.batch.is_some() {
+        let sentence = format!("cannot be combined with the format {}; set it to null", config.format.as_str());
+        return Err(
+            Problem::with_field(Code::InvalidBody, "batch", sentence).with_reason(ProblemReason::ChatWithBatches)
+        );
+    }
+    // This is the mask in percent-encoding. A reader's export would otherwise replace a URL that works.
+    if config.url.ends_with("/%E2%80%A6") {
+        return Err(Problem::with_field(Code::InvalidUrl, "url", "is masked; use the whole URL of the channel"));
+    }
+    Ok(())
+}
+
+impl Service {
+    /// Gives a chat endpoint without a language that of its workspace.
+    pub(super) async fn complete_locale(&self, workspace: &WorkspaceId, config: &mut Config) -> Result<(), Problem> {
+        if config.format.is_chat() && config.locale.is_none() {
+            config.locale = Some(self.workspace(workspace).await?.record.locale);
+        }
+        Ok(())
+    }
+}
