@@ -48,6 +48,7 @@ pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
         .merge(webhooks::endpoints::routes())
         .merge(setup::endpoint_form::routes())
         .merge(setup::accept_status::routes())
+        .merge(setup::chat::routes())
         .merge(setup::new_endpoint::routes())
         .merge(setup::condition_trial::routes())
         .merge(webhooks::endpoint::routes())

@@ -3,6 +3,7 @@
 pub(crate) mod accept_status;
 mod after_last_attempt;
 mod batches;
+pub(crate) mod chat;
 pub(crate) mod client_certificate;
 pub(crate) mod condition_trial;
 mod condition_warnings;

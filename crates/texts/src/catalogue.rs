@@ -6,6 +6,7 @@ use recadero_core::store::records::Endpoint;
 
 use crate::console::audit::Audit;
 use crate::console::batches::Batches;
+use crate::console::chat::Chat;
 use crate::console::enable::Enable;
 use crate::console::erasure::Erasure;
 use crate::console::event_list::EventList;
@@ -65,6 +66,7 @@ texts! {
         delay: Delay,
         rate: Rate,
         batches: Batches,
+        chat: Chat,
         auth: Auth,
         certificate: Certificate,
         signing: Signing,

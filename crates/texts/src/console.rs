@@ -2,6 +2,7 @@
 
 pub mod audit;
 pub mod batches;
+pub mod chat;
 pub mod enable;
 pub mod erasure;
 pub mod event_list;

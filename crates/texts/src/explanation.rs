@@ -39,6 +39,8 @@ impl Explanation {
         let texts = &Texts::of(locale).explanations;
         let entry = match (reason, row.status) {
             (FailureReason::Status, Some(400 | 422 | 500)) if row.batch.is_some() => texts.batch_content,
+            (FailureReason::Status, Some(404 | 410)) if policy.is_for_chat => texts.channel_gone,
+            (FailureReason::Status, Some(429)) if policy.is_for_chat => texts.channel_busy,
             (FailureReason::Status, Some(403)) if row.is_split() => texts.batch_forbidden,
             (FailureReason::Status, Some(413)) if row.is_split() => texts.batch_too_large,
             (FailureReason::Timeout, _) if row.is_split() => texts.batch_timeout,

@@ -200,6 +200,14 @@ texts! {
             en: "Make sure that your server answers with status {success} within {timeout}.",
             es: "Asegúrate de que tu servidor responda con el código {success} en un máximo de {timeout}.",
         }
+        channel_gone {
+            en: "We disabled this webhook in {workspace} on {at}, because its chat channel was not found.",
+            es: "Deshabilitamos este webhook de {workspace} el {at}, porque no se encontró su canal de chat.",
+        }
+        channel_behind {
+            en: "Chat services limit how fast we can post. Select fewer events, or add conditions.",
+            es: "Los servicios de chat limitan el ritmo de los mensajes. Selecciona menos eventos o añade condiciones.",
+        }
         catch_up {
             en: "Help the webhook catch up: raise its rate limit if it has one, send its events in batches, make your \
                  server answer faster, or select fewer events.",

@@ -144,6 +144,7 @@ pub enum ProblemReason {
     InvalidHeaderLine,
     /// A text does not say which statuses count as delivered.
     InvalidStatuses,
+    ChatWithBatches,
     /// A form has a condition for an event type that is not selected.
     ConditionWithoutEvent,
     DuplicateHeader,

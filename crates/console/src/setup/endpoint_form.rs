@@ -19,6 +19,7 @@ use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::{Errors, Problem, ProblemReason, Service};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::routing::conditions::Conditions;
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::subscription::ALL_EVENTS;
 use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::custom_headers::CUSTOM_HEADERS_MAX;
@@ -28,6 +29,7 @@ use self::conditions::ConditionForm;
 use self::errors::FormErrors;
 use self::fields::Fields;
 use super::after_last_attempt::AfterLastAttempt;
+use super::chat::{ChatValues, Preview};
 use super::client_certificate::CertificateFields;
 use super::local_url::{self, LocalUrl};
 use super::new_endpoint;
@@ -68,6 +70,8 @@ struct Form {
     check: String,
     /// Where a condition is tried.
     trial: String,
+    preview: Preview,
+    preview_path: String,
     key: FormKey,
     fields: Fields,
     has_all_events: bool,
@@ -165,6 +169,7 @@ async fn add(
 ) -> Result<Response, Problem> {
     let page = page.in_workspace(&service, &workspace).await?;
     let mut fields = Fields::from_form(&service.event_types, &form);
+    fields.chat = ChatValues::from_form(&form, true);
     fields.prefer_typed_events(&service.event_types, false);
     let idempotency_key =
         Uuid::parse_str(form.get("key")).map_or_else(|_| new_idempotency_key(), |key| key.to_string());
@@ -196,11 +201,20 @@ fn with_errors_of<T>(problem: Problem, checked: Result<T, Problem>) -> Problem {
     }
 }
 
-async fn show_current(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+async fn show_current(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
     page.require_write()?;
     let config = service.endpoint(&at.workspace, &at.endpoint).await?.config;
     let page = page.in_workspace(&service, &at.workspace).await?;
-    show_edit_form(&service, page, &at, Fields::from_config(&service.event_types, &config), config.version, None).await
+    let mut fields = Fields::from_config(&service.event_types, &config);
+    if let Some(offered) = params.get("format").and_then(BodyFormat::parse) {
+        fields.chat.format = Some(offered);
+    }
+    show_edit_form(&service, page, &at, fields, config.version, None).await
 }
 
 async fn edit(
@@ -357,6 +371,8 @@ async fn show_form(
         timeout_seconds_max: longest.as_secs(),
         check: format!("{}/workspaces/{workspace}/endpoints/check", page.base()),
         trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
+        preview: Preview::of(service, texts, workspace, fields.chat.clone(), &fields.events).await?,
+        preview_path: format!("{}/workspaces/{workspace}/endpoints/preview", page.base()),
         has_all_events: fields.events.iter().any(|event| event == ALL_EVENTS),
         other_events: fields.other_events(types, &wildcards),
         subjects,

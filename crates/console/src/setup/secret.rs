@@ -14,6 +14,7 @@ use super::condition_warnings::condition_warnings;
 use super::rotation::Overlap;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
+use crate::webhooks::test_event::sample_type;
 use crate::widgets::webhook_name::WebhookName;
 
 /// Why the secret is shown.
@@ -102,6 +103,8 @@ struct Secret<'a> {
     overlap: Option<Overlap>,
     /// Whether the webhook is new and can be tested.
     offers_test: bool,
+    /// The type of that test, if it is a chat message. A channel has no use for the secret.
+    chat_test: Option<&'a str>,
     is_unverified: bool,
     endpoint_path: String,
     snippets: Snippets,
@@ -122,6 +125,7 @@ pub fn page(
         Occasion::SecretRevealed => texts.secret.shown,
     };
     let path = format!("/workspaces/{workspace}/endpoints/{}", endpoint.id);
+    let offers_test = occasion == Occasion::EndpointAdded && !endpoint.config.unverified;
     let secret = Secret {
         breadcrumbs: page.breadcrumbs(vec![
             Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(path.clone()) },
@@ -136,7 +140,9 @@ pub fn page(
             Vec::new()
         },
         overlap: Overlap::of(service, &page, workspace, endpoint),
-        offers_test: occasion == Occasion::EndpointAdded && !endpoint.config.unverified,
+        offers_test,
+        chat_test: (offers_test && endpoint.config.format.is_chat())
+            .then(|| sample_type(service, &endpoint.config.events)),
         is_unverified: endpoint.config.unverified,
         endpoint_path: format!("{}{path}", page.base()),
         snippets: Snippets::new(texts, service.policy.signature.as_deref()),

@@ -14,6 +14,7 @@ use recadero_core::ids::EventType;
 use recadero_core::routing::conditions::Pattern;
 use recadero_core::settings::subscription::{ALL_EVENTS, overlaps};
 use recadero_core::store::records::{Config, Endpoint};
+use recadero_texts::Locale;
 
 use super::after_last_attempt::Rule;
 use super::condition_warnings::condition_warnings;
@@ -34,6 +35,8 @@ struct SettingsPage {
     texts: &'static Texts,
     tab: EndpointTab,
     endpoint: Endpoint,
+    /// The name of the language of its chat messages.
+    language: Text,
     has_all_events: bool,
     event_types: Vec<ListedType>,
     warnings: Vec<String>,
@@ -45,7 +48,7 @@ struct SettingsPage {
     after_last_attempt: Rule,
     signing: Signing,
     header_names: String,
-    /// The rate of the endpoint, or of its workspace.
+    /// The rate that is in force.
     rate: Option<String>,
     /// The limits of its batches.
     batch: Option<String>,
@@ -72,14 +75,12 @@ async fn settings(page: Page, at: EndpointPath, State(service): State<Arc<Servic
     let texts = page.texts;
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
-    let rate = match endpoint.config.rate {
-        Some(rate) => Some(rate),
-        None => service.workspace(&at.workspace).await?.record.rate,
-    };
+    let rate = endpoint.config.rate_under(service.workspace(&at.workspace).await?.record.rate);
     let header_names: Vec<_> = endpoint.config.headers.iter().map(|(name, _)| name.as_str()).collect();
     Ok(show(&SettingsPage {
         texts,
         tab: EndpointTab::find(&service, &page, &at, &endpoint, Tab::Settings).await?,
+        language: Texts::of(Locale::of(endpoint.config.locale.as_deref().unwrap_or_default())).language_name,
         has_all_events: includes_all(&endpoint.config.events),
         event_types: listed_types(&service, texts, &endpoint.config),
         warnings: condition_warnings(&service, texts, &endpoint),

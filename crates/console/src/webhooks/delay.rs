@@ -2,6 +2,7 @@
 
 use recadero_api::endpoints::forecast::Forecast;
 use recadero_api::endpoints::health::{Health, HealthState};
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::store::scans::Discard;
 
 use crate::texts::Texts;
@@ -15,7 +16,14 @@ pub struct Delay {
 
 impl Delay {
     /// What the measured speeds say.
-    pub fn measured(texts: &Texts, health: &Health, forecast: Forecast) -> Self {
+    pub fn measured(texts: &Texts, health: &Health, forecast: Forecast, format: BodyFormat) -> Self {
+        let advice = if format.is_chat() {
+            texts.mail.channel_behind
+        } else if forecast.has_batches {
+            texts.delay.use_larger_batches
+        } else {
+            texts.delay.use_batches
+        };
         let texts = &texts.delay;
         let mut late = (texts.late)(&duration(forecast.delay));
         if forecast.is_full {
@@ -28,7 +36,7 @@ impl Delay {
         if health.is_overloaded || health.state == HealthState::Paced {
             sentences.push(texts.overloaded);
         }
-        sentences.push(if forecast.has_batches { texts.use_larger_batches } else { texts.use_batches });
+        sentences.push(advice);
         Self { text: sentences.join(" "), is_warning: true }
     }
 

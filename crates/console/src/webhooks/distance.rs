@@ -30,5 +30,6 @@ pub fn limiting_round_trip_ms(endpoint: &Endpoint, health: &Health, log: &[Attem
     let is_behind = now_ms.saturating_sub(endpoint.oldest_ms?) >= DELAY_MIN_MS
         && endpoint.backlog_events.saturating_mul(event_us) / 1_000 >= DELAY_MIN_MS;
     let is_far = round_trip_ms >= ROUND_TRIP_MIN_MS;
-    (endpoint.config.batch.is_none() && is_delivering && is_unhindered && is_behind && is_far).then_some(round_trip_ms)
+    let can_use_batches = endpoint.config.batch.is_none() && endpoint.config.format.is_json();
+    (can_use_batches && is_delivering && is_unhindered && is_behind && is_far).then_some(round_trip_ms)
 }

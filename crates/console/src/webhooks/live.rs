@@ -116,7 +116,7 @@ impl Live {
         let delay = if let Some(discard) = service.discard(workspace, endpoint).await? {
             Some(Delay::of_discard(texts, discard))
         } else if let Some(forecast) = service.forecast(workspace, endpoint).await? {
-            Some(Delay::measured(texts, &health, forecast))
+            Some(Delay::measured(texts, &health, forecast, endpoint.config.format))
         } else {
             Delay::of(texts, &health)
         };

@@ -86,7 +86,7 @@ impl QuickTest {
             let message = summary(page.texts, service, endpoint, &test.row);
             (message, AttemptDetails::new(service, page, &path, endpoint, None, test, false))
         });
-        let event_type = sample_type(service, endpoint).to_owned();
+        let event_type = sample_type(service, &endpoint.config.events).to_owned();
         Ok(Some(Self { page: page.clone(), path, place, event_type, last }))
     }
 }

@@ -177,6 +177,7 @@ fn disable_cause(texts: &Texts, endpoint: &Endpoint) -> Text {
     match endpoint.disabled.map(|disabled| disabled.reason) {
         Some(DisableReason::Quota) => texts.state.by_quota,
         Some(DisableReason::Exhausted) => texts.state.by_event,
+        Some(DisableReason::Gone) if endpoint.config.format.is_chat() => texts.chat.gone,
         Some(DisableReason::Gone) => texts.state.by_gone,
         Some(DisableReason::Manual | DisableReason::Unverified) | None => "",
     }

@@ -22,6 +22,7 @@ use super::state::State;
 use crate::events::attempt_summary::path_segment;
 use crate::frame::page::Page;
 use crate::setup::accept_status::AcceptStatus;
+use crate::setup::chat::format_to_offer;
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::{body, result};
@@ -192,6 +193,7 @@ impl Story {
         let (texts, path) = (&page.texts.overview, endpoint_path(page, workspace, endpoint));
         let (title, next) = match reason {
             DisableReason::Quota => (texts.disabled_by_quota, None),
+            DisableReason::Gone if endpoint.config.format.is_chat() => (page.texts.chat.disabled, None),
             DisableReason::Gone => (texts.disabled_by_gone, None),
             DisableReason::Exhausted => (texts.disabled_by_event, None),
             DisableReason::Manual => (texts.disabled_manually, Some(texts.disabled_next)),
@@ -200,6 +202,12 @@ impl Story {
         title.clone_into(&mut self.title);
         self.facts.extend(next.map(str::to_owned));
         self.times.push((page.texts.terms.since, Timestamp(at_ms)));
+        if let (DisableReason::Unverified, Some(offered)) = (reason, format_to_offer(&endpoint.config)) {
+            self.actions.push(Action {
+                label: page.texts.chat.offer_short,
+                path: format!("{path}/edit?format={}", offered.as_str()),
+            });
+        }
         self.actions.push(Action { label: page.texts.enable_label(endpoint), path: format!("{path}/enable") });
         match reason {
             DisableReason::Quota => {
@@ -284,7 +292,7 @@ async fn held_event(
     // Other lanes may have failed in the same millisecond, at an earlier attempt.
     let last = failures.into_iter().max_by_key(|failure| (failure.at_ms, failure.row.attempt));
     let Some((event, seq)) = last.map(|failure| (failure.row.event_id, failure.seq)) else { return Ok(None) };
-    let located = service.locate_numbered(workspace, &endpoint.id, &event, seq).await?;
+    let located = service.history(workspace).locate_at(&endpoint.id, &event, seq).await?;
     Ok(located.and_then(|located| located.place).map(|_| event))
 }
 

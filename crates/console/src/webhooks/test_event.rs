@@ -13,6 +13,7 @@ use recadero_api::request::path::EndpointPath;
 use recadero_api::setup::sample::EditedSample;
 use recadero_api::{Problem, Service, audit};
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::events::chat_message::ChatMessage;
 use recadero_core::ids::{EventId, EventType};
 use recadero_core::settings::subscription::is_subscribed;
 use recadero_core::store::records::{AttemptRow, Endpoint};
@@ -44,6 +45,10 @@ struct TestPage {
     /// Event types that have a sample.
     samples: Vec<Choice>,
     event: Draft,
+    /// What a chat channel gets for that event.
+    message: Option<ChatMessage>,
+    language: String,
+    chat_service: Text,
     /// `None` if no event was sent.
     attempt: Option<AttemptDetails>,
 }
@@ -93,7 +98,7 @@ async fn choose(
 ) -> Result<Response, Problem> {
     page.require_write()?;
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
-    let event_type = params.get("event_type").unwrap_or_else(|| sample_type(&service, &endpoint));
+    let event_type = params.get("event_type").unwrap_or_else(|| sample_type(&service, &endpoint.config.events));
     let event = Draft::sample(&service, event_type, "test");
     let page = page.in_workspace(&service, &at.workspace).await?;
     show_event(&service, page, &at, &endpoint, event, None).await
@@ -140,7 +145,13 @@ async fn show_event(
     let texts = page.texts;
     let mut samples = event_names::choices(texts, &service.event_types, std::slice::from_ref(&event.event_type));
     samples.retain(|choice| service.event_types.description(&choice.event_type).is_some());
+    let language = endpoint.config.locale.clone().unwrap_or_default();
+    let message =
+        || ChatMessage::of(&service.event_types, &language, &event.event_type, &event.id, event.body.as_bytes());
     Ok(show(&TestPage {
+        message: endpoint.config.format.is_chat().then(message),
+        language,
+        chat_service: endpoint.config.format.label(),
         texts,
         tab: EndpointTab::find(service, &page, at, endpoint, Tab::Test).await?,
         blocked: match (endpoint.paused, endpoint.config.unverified) {
@@ -155,13 +166,13 @@ async fn show_event(
     }))
 }
 
-/// The first event type with a sample that the endpoint is subscribed to, or any with a sample. If none has one, any type
+/// The first event type with a sample among these subscriptions, or any with a sample. If none has one, any type
 /// that is accepted.
-pub fn sample_type<'a>(service: &'a Service, endpoint: &'a Endpoint) -> &'a str {
+pub fn sample_type<'a>(service: &'a Service, events: &'a [EventType]) -> &'a str {
     let types = service.event_types.descriptions();
-    let subscribed = types.iter().find(|it| is_subscribed(&endpoint.config.events, &it.event_type));
+    let subscribed = types.iter().find(|it| is_subscribed(events, &it.event_type));
     let described = subscribed.or(types.first()).map(|it| &it.event_type);
-    let mut named = endpoint.config.events.iter().chain(service.event_types.iter());
+    let mut named = events.iter().chain(service.event_types.iter());
     let is_accepted = |it: &&EventType| service.event_types.accept(it.as_str()).is_some();
     described.or_else(|| named.find(is_accepted)).map_or(ANY_TYPE, EventType::as_str)
 }

@@ -46,7 +46,7 @@ texts! {
                 ActorKind::Staff => { en: "Support staff", es: "Equipo de soporte" }
                 ActorKind::Quota => { en: "Error quota", es: "Cuota de errores" }
                 ActorKind::Exhausted => { en: "Last attempt of an event", es: "Último intento de un evento" }
-                ActorKind::Gone => { en: "Receiver (HTTP 410)", es: "Receptor (HTTP 410)" }
+                ActorKind::Gone => { en: "Receiver (URL gone)", es: "Receptor (URL eliminada)" }
                 ActorKind::Recovery => { en: "Automatic recovery", es: "Recuperación automática" }
             }
         }

@@ -249,6 +249,10 @@ texts! {
                     en: "This event has conditions but is not selected. Select it, or clear its conditions.",
                     es: "Este evento tiene condiciones, pero no está seleccionado. Selecciónalo o bórralas.",
                 }
+                ProblemReason::ChatWithBatches => {
+                    en: "A chat channel gets one message per event. Turn batches off.",
+                    es: "Un canal de chat recibe un mensaje por evento. Desactiva los lotes.",
+                }
                 ProblemReason::InvalidStatuses => {
                     en: "Enter all statuses that count, such as 200, 204. For any from 200 to 299, enter 2xx.",
                     es: "Escribe todos los estados válidos, por ejemplo 200, 204. Para cualquiera entre 200 y 299, \

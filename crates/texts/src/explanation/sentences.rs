@@ -136,6 +136,30 @@ texts! {
                 "Permite POST en esta ruta o usa la URL prevista para webhooks.",
             ],
         }
+        channel_gone -> Sentences {
+            en: [
+                "The chat service answered {status}: it has no channel at this URL.",
+                "The channel or its URL was deleted or archived, or a part of the URL is missing.",
+                "Copy a new URL from the channel, and paste it into this webhook.",
+            ],
+            es: [
+                "El servicio de chat respondió {status}: no hay ningún canal en esta URL.",
+                "El canal o su URL se eliminaron o se archivaron, o falta una parte de la URL.",
+                "Copia una URL nueva del canal y pégala en este webhook.",
+            ],
+        }
+        channel_busy -> Sentences {
+            en: [
+                "The chat service answered 429: it asks for a pause.",
+                "The channel gets too many messages, perhaps from other apps as well.",
+                "If this happens often, select fewer events or set a lower rate.",
+            ],
+            es: [
+                "El servicio de chat respondió 429: pide una pausa.",
+                "El canal recibe demasiados mensajes, quizá también de otras aplicaciones.",
+                "Si ocurre a menudo, selecciona menos eventos o fija un ritmo más bajo.",
+            ],
+        }
         gone -> Sentences {
             en: [
                 "Your server answered 410: this URL is gone for good.",

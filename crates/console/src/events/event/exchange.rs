@@ -56,6 +56,8 @@ pub struct AttemptDetails {
     /// How long each phase of the attempt took.
     pub phases: Vec<(Text, String)>,
     pub was_sent: bool,
+    /// Whether the body may have been a chat message, which is not stored.
+    pub was_message: bool,
     /// Whether the log only has a summary, without headers and response.
     pub is_summary: bool,
     pub batch: Option<BatchDetails>,
@@ -100,7 +102,10 @@ impl AttemptDetails {
         let headers =
             headers.iter().map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())));
         let headers: Vec<_> = headers.collect();
-        let sent_body = event.filter(|_| was_sent && is_open).and_then(|it| reconstructed_headers::body(&attempt, it));
+        let was_message = was_sent && endpoint.config.may_have_sent_message(&attempt.row);
+        let sent_body = event
+            .filter(|_| was_sent && is_open && !was_message)
+            .and_then(|it| reconstructed_headers::body(&attempt, it));
         let batch = BatchDetails::of(texts, endpoint_path, &attempt);
         let (summary, row) =
             (AttemptSummary::new(service, texts, endpoint, endpoint_path, attempt.clone()), attempt.row);
@@ -121,6 +126,7 @@ impl AttemptDetails {
             response_headers: row.response_headers,
             has_other_settings,
             was_sent,
+            was_message,
             is_summary,
         }
     }

@@ -49,7 +49,7 @@ impl FormErrors {
 impl FieldError {
     /// Returns `None` if the form has no such field. `field` is its name in the problem.
     fn new(texts: &Texts, types: &EventTypes, field: &str, text: &str) -> Option<Self> {
-        let fields: [(&str, Text); 21] = [
+        let fields: [(&str, Text); 22] = [
             ("url", texts.endpoint_form.url),
             ("events", texts.terms.events),
             ("conditions", texts.conditions.title),
@@ -57,6 +57,7 @@ impl FieldError {
             ("success", texts.settings.success),
             ("timeout_seconds", texts.endpoint_form.timeout),
             ("lanes", texts.terms.lanes),
+            ("batch", texts.batches.title),
             ("batch.max_events", texts.batches.max_events),
             ("batch.max_bytes", texts.batches.max_bytes),
             ("rate.events", texts.rate.events),

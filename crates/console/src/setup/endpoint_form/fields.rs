@@ -18,6 +18,7 @@ use crate::frame::problem;
 use crate::setup::accept_status::invalid_statuses;
 use crate::setup::after_last_attempt::AfterLastAttempt;
 use crate::setup::batches::BatchValues;
+use crate::setup::chat::ChatValues;
 use crate::setup::client_certificate::CertificateValues;
 use crate::setup::receiver_auth::AuthValues;
 use crate::widgets::event_names::is_typed;
@@ -26,6 +27,7 @@ use crate::widgets::rate::RateValues;
 #[derive(Default)]
 pub struct Fields {
     pub url: String,
+    pub chat: ChatValues,
     pub events: Vec<String>,
     pub description: String,
     pub lanes: String,
@@ -64,6 +66,7 @@ impl Fields {
         }
         Self {
             url: form.get("url").to_owned(),
+            chat: ChatValues::from_form(form, false),
             events,
             description: form.get("description").to_owned(),
             lanes: form.get("lanes").to_owned(),
@@ -86,6 +89,7 @@ impl Fields {
     pub fn from_config(types: &EventTypes, config: &Config) -> Self {
         Self {
             url: config.url.clone(),
+            chat: ChatValues::from_config(config),
             events: config.events.iter().map(ToString::to_string).collect(),
             description: config.description.clone(),
             lanes: config.lanes.to_string(),
@@ -150,6 +154,8 @@ impl Fields {
         Patch {
             conditions: Some(Some(conditions)),
             url: Some(self.url.clone()),
+            format: self.chat.format.map(Some),
+            locale: self.chat.locale.clone().map(Some),
             events: Some(self.events.clone()),
             description: Some(self.description.clone()),
             lanes: Some(self.parse_lanes()),

@@ -1,0 +1,37 @@
+//! The texts about webhooks that post to a chat channel.
+
+texts! {
+    Chat {
+        format { en: "Format", es: "Formato" }
+        automatic { en: "Automatic", es: "Automático" }
+        url_hint {
+            en: "Each event appears as a short message in this channel. There is a preview below.",
+            es: "Cada evento aparece como un mensaje breve en este canal. Abajo tienes una vista previa.",
+        }
+        preview(service: &str) {
+            en: format!("What your team sees in {service}"),
+            es: format!("Lo que ve tu equipo en {service}"),
+        }
+        language { en: "Language of the messages", es: "Idioma de los mensajes" }
+        offer(service: &str) {
+            en: format!("Send readable messages to {service}"),
+            es: format!("Enviar mensajes legibles a {service}"),
+        }
+        offer_short { en: "Send readable messages", es: "Enviar mensajes legibles" }
+        post_test { en: "Post a test message", es: "Publicar un mensaje de prueba" }
+        test_hint {
+            en: "The test message has invented data. Everyone in the channel can see it.",
+            es: "El mensaje de prueba tiene datos inventados. Lo verán todas las personas del canal.",
+        }
+        edit_sample { en: "Edit the sample event", es: "Editar el evento de muestra" }
+        not_stored {
+            en: "A chat message is built from its event when it is sent. Its text and signatures are not stored.",
+            es: "El mensaje de chat se crea a partir del evento al enviarlo. Su texto y sus firmas no se guardan.",
+        }
+        gone { en: "Channel not found", es: "Canal no encontrado" }
+        disabled {
+            en: "We disabled this webhook because its channel was not found",
+            es: "Deshabilitamos este webhook porque no se encontró su canal",
+        }
+    }
+}
