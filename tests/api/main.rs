@@ -31,6 +31,7 @@ mod archive;
 mod audit;
 mod batches;
 mod catalogue;
+mod chat;
 mod client_certificates;
 mod client_limits;
 mod conditions;

@@ -14,6 +14,7 @@ mod attack_fixture;
 mod batches;
 mod bench;
 mod caches;
+mod chat;
 mod clock_steps;
 mod commands;
 mod conditions;

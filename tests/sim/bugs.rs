@@ -384,6 +384,24 @@ const PATCHES: &[Patch] = &[
         wrong: "true",
     },
     Patch {
+        bug: Bug::BusyChannelCounts,
+        file: "crates/memory/src/store/lease/error_quota.rs",
+        correct: "self.commit.is_channel_busy()",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::DeletedChannelRetried,
+        file: "crates/core/src/attempts/health.rs",
+        correct: "status == Some(404)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::ChannelRateIgnored,
+        file: "crates/core/src/store/records/chat.rs",
+        correct: "self.format.rate(&self.url)",
+        wrong: "None",
+    },
+    Patch {
         bug: Bug::GoneIgnored,
         file: "crates/core/src/attempts/health.rs",
         correct: "gone == GoneRule::Disable",
@@ -641,6 +659,30 @@ const PATCHES: &[Patch] = &[
         file: "crates/delivery/src/memory/cutter.rs",
         correct: "self.lender.lent(&node).await",
         wrong: "Result::<u64>::Ok(0)",
+    },
+    Patch {
+        bug: Bug::DropsOneByOne,
+        file: "crates/memory/src/store/append.rs",
+        correct: "endpoint.exceeds_slack(operation.policy)",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::SlackTooLarge,
+        file: "crates/core/src/memory_pressure/borrowing.rs",
+        correct: "limits.backlog_events / SLACK_PARTS",
+        wrong: "2 * limits.backlog_events / SLACK_PARTS",
+    },
+    Patch {
+        bug: Bug::PayloadOutlastsLog,
+        file: "crates/memory/src/store/maintenance.rs",
+        correct: "&& «event.at_ms.saturating_add(log_age_ms) <= now_ms»",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::PayloadExpiresEarly,
+        file: "crates/memory/src/store/maintenance.rs",
+        correct: "endpoint.attempts_log.has_recent_row(*seq)",
+        wrong: "false",
     },
     Patch {
         bug: Bug::DamageStopsMaintenance,

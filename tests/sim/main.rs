@@ -85,6 +85,7 @@ fn run(scenario: &Scenario) -> (Vec<Entry>, Vec<Violation>) {
         backlog_events: scenario.backlog_events * if scenario.profile == Profile::Borrowing { 50 } else { 1 },
         backlog_bytes: scenario.backlog_bytes,
         backlog_age_ms: scenario.backlog_age_s * 1000,
+        logs_expire: scenario.log_age_s.is_some(),
         memory_max: scenario.memory_max,
         small_workspace: scenario.small_workspace.map(|number| workload::workspace_id(number).to_string()),
     };
@@ -156,6 +157,12 @@ mod seeds_with_batches_violate_no_invariant {
     use super::{Profile, check_seeds};
 
     shards!(Profile::Batches.seeds().take(240); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
+mod seeds_with_chat_channels_violate_no_invariant {
+    use super::{Profile, check_seeds};
+
+    shards!(Profile::Chat.seeds().take(80); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_timeouts_violate_no_invariant {

@@ -3,6 +3,7 @@
 //! A scenario is plain data, so [`shrink`](crate::shrink) can reduce a failing one by removing parts.
 
 mod batches;
+mod chat;
 mod egress;
 mod neighbours;
 mod profile;
@@ -56,6 +57,8 @@ pub struct Scenario {
     pub backlog_events: u64,
     pub backlog_bytes: u64,
     pub backlog_age_s: u64,
+    /// An age limit of logs that the scenario reaches.
+    pub log_age_s: Option<u64>,
     /// The memory limit of the store.
     pub memory_max: Option<u64>,
     /// The endpoints that exist from the start: workspace and number of lanes.
@@ -156,6 +159,11 @@ pub enum Action {
     ChangeTimeout {
         endpoint: usize,
         seconds: Option<u32>,
+    },
+    /// Changes the format to Slack's, or back to JSON.
+    ChangeFormat {
+        endpoint: usize,
+        is_chat: bool,
     },
     /// Changes the rate of endpoints that have none of their own.
     ChangeDefaultRate {
@@ -360,6 +368,7 @@ impl Scenario {
             backlog_events: if random.chance(6) { random.range(2, 6) as u64 } else { 100_000 },
             backlog_bytes: 64 << 20,
             backlog_age_s: if random.chance(8) { random.range(30, 150) as u64 } else { 72 * 3_600 },
+            log_age_s: None,
             memory_max: None,
             endpoints,
             actions,
@@ -378,6 +387,9 @@ impl Scenario {
         }
         if has_stories {
             Generator(StdRng::seed_from_u64(seed | 1 << 55)).add_exhaustion(&mut scenario);
+        }
+        if profile == Profile::Chat {
+            Generator(StdRng::seed_from_u64(seed | 1 << 47)).add_chat(&mut scenario);
         }
         if profile == Profile::Timeouts {
             Generator(StdRng::seed_from_u64(seed | 1 << 52)).add_timeouts(&mut scenario);

@@ -66,6 +66,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
         backlog_events: scenario.backlog_events,
         backlog_bytes: scenario.backlog_bytes,
         backlog_age: Duration::from_secs(scenario.backlog_age_s),
+        log_age: scenario.log_age_s.map_or(Limits::default().log_age, Duration::from_secs),
         ..Limits::default()
     };
     let mut policy = Policy {
@@ -243,6 +244,9 @@ impl Simulation {
             Action::ChangeRate { endpoint, rate } => self.change_endpoint(*endpoint, EndpointChange::Rate(*rate)).await,
             Action::ChangeBatches { endpoint, limits } => {
                 self.change_endpoint(*endpoint, EndpointChange::Batches(*limits)).await;
+            }
+            Action::ChangeFormat { endpoint, is_chat } => {
+                self.change_endpoint(*endpoint, EndpointChange::Chat(*is_chat)).await;
             }
             Action::ChangeTimeout { endpoint, seconds } => {
                 self.change_endpoint(*endpoint, EndpointChange::Timeout(*seconds)).await;

@@ -152,6 +152,10 @@ pub enum TraceEvent {
         endpoint: String,
         contact: Option<u64>,
     },
+    FormatChanged {
+        endpoint: String,
+        is_chat: bool,
+    },
     /// The rate of the endpoint, or the default of its workspace, is now this one.
     RateChanged {
         endpoint: String,
@@ -235,6 +239,18 @@ pub enum TraceEvent {
         /// The history above the floor.
         spare_deliveries: u64,
         spare_failures: u64,
+    },
+    /// An append has stored events for an endpoint, and dropped this many because of the limit on events.
+    BacklogGrew {
+        endpoint: String,
+        waiting: u64,
+        dropped: u64,
+    },
+    /// The delivered events in a log after maintenance, and the events whose payloads are kept, newest first.
+    LogMaintained {
+        endpoint: String,
+        delivered: Vec<String>,
+        payloads: Vec<String>,
     },
     /// A log is about to lose recent rows and payloads, while the store has lent this much memory.
     RecentHistoryCut {

@@ -20,6 +20,7 @@ use recadero_core::credentials::signing::Secrets;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::routing::conditions::{Conditions, Pattern};
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace;
 use recadero_core::settings::policy::OnExhausted;
 
@@ -43,6 +44,7 @@ pub enum EndpointChange {
     /// Only events of this contact, or those of all.
     Condition(Option<u64>),
     Rate(Option<Rate>),
+    Chat(bool),
     Batches(Option<BatchLimits>),
     /// In seconds.
     Timeout(Option<u32>),
@@ -221,7 +223,12 @@ impl Simulation {
         let mut workload = self.workload.lock().unwrap();
         let Workload { endpoints, default_rates, .. } = &mut *workload;
         for endpoint in endpoints.iter_mut().filter(|endpoint| !endpoint.deleted) {
-            let rate = endpoint.config.rate.map(Rate::from).or(default_rates.get(&endpoint.workspace).copied());
+            let default = match default_rates.get(&endpoint.workspace).copied() {
+                of_workspace if endpoint.config.format.is_json() => of_workspace,
+                Some(slower) if slower.events < slower.per_seconds => Some(Rate { burst: 1, ..slower }),
+                _ => Some(Rate { events: 1, per_seconds: 1, burst: 1 }),
+            };
+            let rate = endpoint.config.rate.map(Rate::from).or(default);
             if std::mem::replace(&mut endpoint.rate, rate) != rate {
                 self.trace.record(TraceEvent::RateChanged { endpoint: endpoint.id.to_string(), rate });
             }
@@ -256,6 +263,7 @@ impl Simulation {
             EndpointChange::Condition(contact) => config.conditions = conditions(contact),
             EndpointChange::Rate(rate) => config.rate = rate.map(pace::Rate::from),
             EndpointChange::Batches(limits) => config.batch = limits.map(batch::BatchLimits::from),
+            EndpointChange::Chat(is_chat) => config.format = if is_chat { BodyFormat::Slack } else { BodyFormat::Json },
             EndpointChange::Timeout(seconds) => config.timeout_seconds = seconds,
             EndpointChange::Recovery(recover) => config.recover = recover,
         }
@@ -269,6 +277,10 @@ impl Simulation {
         self.trace.record(match change {
             EndpointChange::Rate(_) => return self.trace_rates(),
             EndpointChange::Batches(limits) => TraceEvent::BatchesChanged { endpoint, limits },
+            EndpointChange::Chat(is_chat) => {
+                self.trace_rates();
+                TraceEvent::FormatChanged { endpoint, is_chat }
+            }
             EndpointChange::Timeout(seconds) => TraceEvent::TimeoutChanged { endpoint, seconds },
             EndpointChange::Recovery(recover) => TraceEvent::RecoveryChanged { endpoint, recover },
             EndpointChange::Lanes(lanes) => TraceEvent::LanesChanged { endpoint, lanes },

@@ -329,6 +329,9 @@ async fn a_file_sets_and_removes_a_timeout_and_a_flag() {
     for (fields, changes, timeout) in [
         (", timeout_seconds: 2, recover: true", "recover: false → true; timeout_seconds: null → 2", json!(2)),
         ("", "recover: true → false; timeout_seconds: 2 → null", Value::Null),
+        (", format: slack", r#"format: "json" → "slack""#, Value::Null),
+        (", format: slack, locale: es", r#"locale: "en" → "es""#, Value::Null),
+        ("", r#"format: "slack" → "json""#, Value::Null),
     ] {
         let (status, output) = apply(&service, &file(fields), &[]).await;
         assert!(status == 0 && output.contains(changes), "{output}");

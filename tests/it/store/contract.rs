@@ -6,6 +6,7 @@ mod audit;
 mod batches;
 mod behind;
 mod borrowing;
+mod chat;
 mod clock_steps;
 mod condition_counts;
 mod drop_warnings;

@@ -59,6 +59,8 @@ fn policy(profile: Profile, seed: u64) -> Policy {
     let (backlog_events, backlog_bytes) = match (profile, seed % 3) {
         (Profile::Borrowing, 0) => (1, 30),
         (Profile::Borrowing, _) => (4, 900),
+        (Profile::LongBacklogs, 2) => (1_000, 8_000),
+        (Profile::LongBacklogs, _) => (100, 1 << 20),
         _ => (12, 1_800),
     };
     Policy {
@@ -146,6 +148,7 @@ fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
         .chain(BATCH_RESULTS)
         .chain(CLOCK_RESULTS)
         .chain(TIMEOUT_RESULTS)
+        .chain(CHAT_RESULTS)
         .chain(POSTPONEMENT_RESULTS)
         .chain(BORROWING_RESULTS)
         .chain(JOURNAL_RESULTS)
@@ -239,6 +242,9 @@ const CLOCK_RESULTS: &[&str] = &["clock_step_ms: Some(-", "clock_step_ms: Some(3
 /// The same for a run with timeouts of endpoints.
 const TIMEOUT_RESULTS: &[&str] = &["renewed Ok(true)", "renewed Ok(false)"];
 
+/// The same for a run with chat channels.
+const CHAT_RESULTS: &[&str] = &["format: Slack", "Some(429)"];
+
 /// The same for a run with postponed lanes.
 const POSTPONEMENT_RESULTS: &[&str] = &["postponed Ok([true])", "postponed Ok([false])"];
 
@@ -308,6 +314,12 @@ async fn the_stores_agree_on_steps_of_the_clock() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn the_stores_agree_on_chat_channels() {
+    assert_stores_agree(OPS / 2, Profile::Chat, 780, CHAT_RESULTS).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn the_stores_agree_on_timeouts_of_endpoints() {
     assert_stores_agree(OPS / 2, Profile::Timeouts, 300, TIMEOUT_RESULTS).await;
 }
@@ -324,6 +336,13 @@ async fn the_stores_agree_on_borrowed_memory() {
     for seed in Profile::Borrowing.seeds().take(2) {
         assert_stores_agree(OPS / 4, Profile::Borrowing, seed, BORROWING_RESULTS).await;
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_the_slack_of_full_backlogs() {
+    assert_stores_agree(OPS / 8, Profile::LongBacklogs, 850, &["BacklogEvents"]).await;
+    assert_stores_agree(OPS / 8, Profile::LongBacklogs, 851, &["BacklogBytes"]).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

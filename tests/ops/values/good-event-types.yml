@@ -7,6 +7,7 @@ eventTypes:
   - event_type: order.placed
     names: {en: Order Placed, es: Pedido Realizado}
     sample: {order: {id: 1, total: 12.5}}
+    message: {en: "Order {order.id}", es: "Pedido {order.id}"}
     schema: {required: [order]}
     plans: [enterprise]
 topology: {enabled: true}

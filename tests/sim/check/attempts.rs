@@ -260,7 +260,8 @@ impl Model {
             self.violation(Invariant::Recovery, format!("{attempt} is recorded with recovered = {recovered}"));
         }
         let has_failed = !delivered && is_current && !is_recovery;
-        let is_gone = has_failed && status == Some(STATUS_GONE);
+        let is_gone = has_failed && (status == Some(STATUS_GONE) || lease.is_chat && status == Some(404));
+        let is_busy = lease.is_chat && status == Some(429);
         self.check_excuse(&lease, has_failed && !is_gone, excused);
         if excused {
             if disabled || dropped {
@@ -268,7 +269,7 @@ impl Model {
             }
             return self.apply_excused(&lease, ended_ms);
         }
-        let (may_disable, may_stay_enabled) = match has_failed && !is_gone && self.counts_in_quota(&lease) {
+        let (may_disable, may_stay_enabled) = match has_failed && !is_gone && !is_busy && self.counts_in_quota(&lease) {
             true => self.quota.add_failure(&self.endpoints, &lease.endpoint, ended_ms, now_ms),
             false => (is_gone, !is_gone),
         };

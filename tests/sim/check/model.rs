@@ -143,6 +143,7 @@ impl Model {
                 endpoint.lanes_max = endpoint.lanes_max.max(*lanes);
             }
             TraceEvent::RateChanged { endpoint, rate } => self.endpoint(endpoint).health.change_rate(*rate),
+            TraceEvent::FormatChanged { endpoint, is_chat } => self.endpoint(endpoint).is_chat = *is_chat,
             TraceEvent::BatchesChanged { endpoint, limits } => self.endpoint(endpoint).batch_limits = *limits,
             TraceEvent::TimeoutChanged { endpoint, seconds } => {
                 let own_ms = seconds.map(|seconds| u64::from(seconds.min(TIMEOUT_MAX_S)) * 1_000);
@@ -189,6 +190,7 @@ impl Model {
                     lanes: known.lanes,
                     batch_limits: known.batch_limits,
                     timeout_ms: known.timeout_ms,
+                    is_chat: known.is_chat,
                     followers: Vec::new(),
                     enable_epoch: known.enable_epoch,
                     at,
@@ -324,6 +326,8 @@ impl Model {
             | TraceEvent::EventFollowed { .. }
             | TraceEvent::StateListed { .. }
             | TraceEvent::WrongConsequence { .. }
+            | TraceEvent::BacklogGrew { .. }
+            | TraceEvent::LogMaintained { .. }
             | TraceEvent::FollowerToldOfGap
             | TraceEvent::ExportFailed { .. }
             | TraceEvent::LossUnnoticed { .. }

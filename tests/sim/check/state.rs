@@ -43,6 +43,7 @@ pub struct Endpoint {
     pub lanes_max: u16,
     pub batch_limits: Option<BatchLimits>,
     pub timeout_ms: u64,
+    pub is_chat: bool,
     /// The batches that its receiver got.
     pub batches: Vec<Batch>,
     pub created: usize,
@@ -146,6 +147,7 @@ pub struct Lease {
     pub lanes: u16,
     pub batch_limits: Option<BatchLimits>,
     pub timeout_ms: u64,
+    pub is_chat: bool,
     pub followers: Vec<Follower>,
     pub enable_epoch: u32,
     pub at: usize,
@@ -236,6 +238,7 @@ impl Endpoint {
             lanes_max: lanes,
             batch_limits: None,
             timeout_ms: super::TIMEOUT_MS,
+            is_chat: false,
             batches: Vec::new(),
             created: at,
             routing_ended: None,

@@ -13,6 +13,8 @@ pub enum Profile {
     Batches,
     /// Endpoints have timeouts of their own, which change during attempts. Odd seeds have batches too.
     Timeouts,
+    /// Endpoints are chat channels.
+    Chat,
     /// There is an [`archive`](crate::archive).
     Archive,
     /// The [`network`](crate::network) of the processes fails, or receivers' hosts die.
@@ -26,8 +28,16 @@ pub enum Profile {
 }
 
 impl Profile {
-    pub const ALL: [Self; 7] =
-        [Self::Plain, Self::Batches, Self::Timeouts, Self::Archive, Self::Egress, Self::Neighbours, Self::Borrowing];
+    pub const ALL: [Self; 8] = [
+        Self::Plain,
+        Self::Batches,
+        Self::Timeouts,
+        Self::Chat,
+        Self::Archive,
+        Self::Egress,
+        Self::Neighbours,
+        Self::Borrowing,
+    ];
 
     /// Seeds that have this profile if they are recorded without one.
     pub fn seeds(self) -> Range<u64> {
@@ -35,6 +45,7 @@ impl Profile {
             Self::Plain => 0..16_000,
             Self::Batches => 16_000..20_000,
             Self::Timeouts => 500_000_000..500_016_000,
+            Self::Chat => 550_000_000..550_016_000,
             Self::Archive => 600_000_000..600_016_000,
             Self::Egress => 700_000_000..700_016_000,
             Self::Borrowing => 800_000_000..800_016_000,

@@ -26,6 +26,7 @@ use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::routing::conditions::Conditions;
 use recadero_core::routing::route::Routing;
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::{OnExhausted, Policy};
 use recadero_core::settings::subscription::SkipReason;
@@ -431,7 +432,8 @@ impl Generator {
     }
 
     fn append(&mut self) -> Op {
-        let count = self.random.random_range(1..6);
+        let is_burst = self.profile == Profile::LongBacklogs && self.chance(10);
+        let count = if is_burst { 200 } else { self.random.random_range(1..6) };
         let mut events = Vec::new();
         for _ in 0..count {
             let workspace = self.pick_workspace();
@@ -557,6 +559,7 @@ impl Generator {
             _ if self.avoids_trouble() => (Outcome::Delivered, Some(200)),
             0..15 => (Outcome::Failed(FailureReason::Timeout), None),
             15..22 => (Outcome::Failed(FailureReason::Auth), None),
+            22..35 if self.profile == Profile::Chat => (Outcome::Failed(FailureReason::Status), Some(429)),
             22..39 => (Outcome::Failed(FailureReason::Status), Some(500)),
             39..45 => (Outcome::Failed(FailureReason::Status), Some(404)),
             45..56 => (Outcome::Failed(FailureReason::Status), Some(503)),
@@ -654,7 +657,8 @@ impl Generator {
         .unwrap_or(&"");
         let name = format!("name {}", self.random.random_range(0..3));
         let retention = Retention { deletes_payloads: self.chance(8), log_days: self.chance(2).then_some(1) };
-        let (plan, locale, rate) = ((*plan).to_owned(), "es".to_owned(), self.rate(8));
+        let (plan, locale, rate) =
+            ((*plan).to_owned(), "es".to_owned(), self.rate(if self.profile == Profile::Chat { 2 } else { 8 }));
         let record = Workspace { plan, name, notify: vec![], locale, rate, retention };
         self.planned.push(Op::Routing(workspace.clone()));
         Op::PutWorkspace(workspace, record)
@@ -688,6 +692,13 @@ impl Generator {
             past_urls: Vec::new(),
             conditions: Conditions::default(),
             timeout_seconds: None,
+            format: if self.profile == Profile::Chat {
+                BodyFormat::ALL[self.random.random_range(0..4)]
+            } else {
+                BodyFormat::Json
+            },
+            locale: None,
+            chat_until_version: None,
             contact_key: 0,
             created_ms: now_ms,
             updated_ms: now_ms,

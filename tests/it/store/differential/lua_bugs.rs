@@ -36,8 +36,9 @@ const BUGS: &[Bug] = &[
     (61, "if permits_left == 0 or not may_pre_lease(endpoint) then", "if permits_left == 0 then"),
     (61, "string.byte(args.wants_configs, target.number) ~= 1 or", ""),
     (61, "endpoint.events_bound <= policy.backlog_events", "endpoint.events_bound <= policy.backlog_events + 1"),
-    (61, "math.floor(policy.backlog_bytes / SLACK_PARTS)", "0"),
-    (61, "endpoint.bytes_bound <= policy.backlog_bytes", "endpoint.bytes_bound <= policy.backlog_bytes + 20"),
+    (850, "math.floor(policy.backlog_events / SLACK_PARTS)", "0"),
+    (851, "math.floor(policy.backlog_bytes / SLACK_PARTS)", "0"),
+    (851, "endpoint.bytes_bound <= policy.backlog_bytes", "endpoint.bytes_bound <= policy.backlog_bytes + 200"),
     // dropped
     (
         61,
@@ -46,13 +47,11 @@ const BUGS: &[Bug] = &[
     ),
     // hand_over
     (2, "if is_leased(lane) then return handover_reply{result = HANDOVER_LEASED} end", ""),
-    (
-        2,
-        "local function was_delivered(event) return event.seq <= last_seq",
-        "local function was_delivered(event) return event.seq < last_seq",
-    ),
+    (2, "if seq and seq <= last_seq then heads", "if seq and seq < last_seq then heads"),
+    (2, "lowest = math.min(lowest or seq, seq)", "lowest = math.max(lowest or seq, seq)"),
+    (2, "reader.bytes + tonumber(bytes)", "0"),
     (2, "for i = 1, removed do delete_dropped", "for i = 2, removed do delete_dropped"),
-    (2, "is_unfinished or first and was_delivered(first)", "is_unfinished"),
+    (2, "> limit or next_seq ~= nil", "> limit"),
     (2, "call('DEL', endpoint.drops)", "later_drops = {}"),
     (2, "DROP_SEQ)) > last_seq then", "DROP_SEQ)) > endpoint.last_seq then"),
     // enable and disable
@@ -220,6 +219,7 @@ const BUGS: &[Bug] = &[
     (61, "(lane.is_tried == 0 or not may_send(lane.endpoint))", "lane.is_tried == 0"),
     (61, "+ policy.backlog_age_ms > now then", "+ policy.backlog_age_ms >= now - 60000 then"),
     (61, "if expires_ms > now then", "if true then"),
+    (61, "if has_recent_row(endpoint, event.seq) then break end", ""),
     (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
     (10, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     (61, "make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
@@ -279,6 +279,13 @@ const CLOCK_BUGS: &[Bug] = &[
     (200, "health.taken_until_us > token_limit_ms * 1000", "false"),
     (200, "for i = 1, #late_notices do", "for i = 1, 0 do"),
     (200, "local number = math.max(minute, last + 1)", "local number = minute"),
+];
+
+/// Bugs that only chat channels show.
+const CHAT_BUGS: &[Bug] = &[
+    (780, "if request.scope == SCOPE_BUSY_CHANNEL then return false end", ""),
+    (780, "math.max(workspace.interval_us, chat.interval_us)", "chat.interval_us"),
+    (780, "call('HDEL', endpoint.key, 'chat_rate')", ""),
 ];
 
 /// Bugs that only timeouts of endpoints show.
@@ -390,9 +397,18 @@ fn assert_agrees(seed: u64) {
 
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
-    for (_, correct, _) in
-        [BUGS, BATCH_BUGS, CLOCK_BUGS, TIMEOUT_BUGS, BORROWING_BUGS, POSTPONEMENT_BUGS, JOURNAL_BUGS, VISIT_BUGS]
-            .concat()
+    for (_, correct, _) in [
+        BUGS,
+        BATCH_BUGS,
+        CLOCK_BUGS,
+        TIMEOUT_BUGS,
+        CHAT_BUGS,
+        BORROWING_BUGS,
+        POSTPONEMENT_BUGS,
+        JOURNAL_BUGS,
+        VISIT_BUGS,
+    ]
+    .concat()
     {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
@@ -416,6 +432,12 @@ fn every_bug_in_a_script_is_found_in_batches() {
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_when_the_clock_steps() {
     assert_found(CLOCK_BUGS, &seeds_of(Profile::ClockSteps));
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn every_bug_in_a_script_is_found_with_chat_channels() {
+    assert_found(CHAT_BUGS, &seeds_of(Profile::Chat));
 }
 
 #[test]

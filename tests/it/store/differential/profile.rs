@@ -21,6 +21,10 @@ pub enum Profile {
     Postponements,
     /// Backlogs borrow memory, which is taken back.
     Borrowing,
+    /// Appends are large, and the limits are high enough for their slack to matter.
+    LongBacklogs,
+    /// Endpoints change between JSON and the chat formats, and receivers answer 429.
+    Chat,
     /// Failures, rates and changes of endpoints are rare, so that many claims and commits take the fast path.
     Healthy,
     /// Like `Healthy`, with the journals of an archive.
@@ -37,6 +41,8 @@ impl Profile {
             200..300 => Self::ClockSteps,
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
+            780..790 => Self::Chat,
+            850..860 => Self::LongBacklogs,
             860..900 => Self::Borrowing,
             900..1_000 => Self::Postponements,
             _ => Self::Archive,
