@@ -353,7 +353,7 @@ config:
   otel-exporter-otlp-endpoint: ""
 
 # Descriptions of event types, as in docs/guides/event-types.md. The fields are `event_type`, `names`, `uses`,
-# `sample`, `from_source`, `schema`, `deprecated` and `plans`.
+# `message`, `sample`, `from_source`, `schema`, `deprecated` and `plans`.
 # @schema {items: {type: object, required: [event_type]}}
 eventTypes: []
 
