@@ -146,6 +146,19 @@ impl From<StoreError> for Problem {
     }
 }
 
+impl From<recadero_history::Error> for Problem {
+    fn from(error: recadero_history::Error) -> Self {
+        let timed_out = Self::new(Code::TimedOut, error.to_string());
+        match error {
+            recadero_history::Error::Store(error) => error.into(),
+            recadero_history::Error::Backlog { searched, total } => {
+                timed_out.with_reason(ProblemReason::SearchUnfinished { searched, total })
+            }
+            recadero_history::Error::Endpoints { .. } => timed_out,
+        }
+    }
+}
+
 impl From<BrokerError> for Problem {
     /// The cause is only logged, as for the store.
     fn from(error: BrokerError) -> Self {

@@ -25,7 +25,7 @@ use crate::Archive;
 use crate::entries::position_of;
 use crate::error::Result;
 use crate::table::Direction;
-use crate::view::{Completeness, Extent, View, Walk, Wanted};
+use crate::view::{Extent, View, Walk, Wanted};
 
 /// A page ends with the event that brings its payloads to this size.
 const PAGE_BYTES_MAX: usize = 2 << 20;
@@ -213,7 +213,7 @@ async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Res
 /// A page without its cursor. `passed` is the period that it has examined.
 async fn page(view: &View<'_>, listed: Listed, passed: Range<u64>) -> Result<EventPage> {
     let events = with_deliveries(view, listed.events, Breadth::Listed).await?;
-    let Completeness { gaps, kept_since_ms } = view.completeness(&passed).await?;
+    let gaps = view.gaps(&passed).await?;
     Ok(EventPage {
         next: None,
         has_more: listed.has_more,
@@ -222,7 +222,7 @@ async fn page(view: &View<'_>, listed: Listed, passed: Range<u64>) -> Result<Eve
         events,
         gaps,
         has_expired: false,
-        kept_since_ms,
+        kept_since_ms: view.kept_since_ms().max(view.coverage.began_ms),
     })
 }
 

@@ -204,7 +204,7 @@ impl Archive {
         let period = replay.filter.period();
         let mut gaps = [replay.gaps.clone(), view.passed_over.gaps()].concat();
         if !has_more {
-            gaps.extend(view.completeness(&period).await?.gaps);
+            gaps.extend(view.gaps(&period).await?);
         }
         let replay = Replay {
             gaps: joined(gaps, &period),

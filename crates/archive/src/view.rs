@@ -35,14 +35,6 @@ use crate::tail::Tail;
 /// A search stops after this time, and says where to continue.
 pub const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// What an answer about a period has to say of its own limits.
-pub struct Completeness {
-    /// The times of which records may be missing, in order.
-    pub gaps: Vec<Gap>,
-    /// How far back the workspace's records reach, in Unix milliseconds.
-    pub kept_since_ms: u64,
-}
-
 /// What a workspace has in the archive at one moment.
 #[derive(Clone)]
 pub struct View<'a> {
@@ -281,14 +273,14 @@ impl<'a> View<'a> {
     }
 
     /// What may be missing of a period. It includes what the view's reads have skipped, so it comes after the last of them.
-    pub async fn completeness(&self, period: &Range<u64>) -> Result<Completeness> {
+    pub async fn gaps(&self, period: &Range<u64>) -> Result<Vec<Gap>> {
         let mut gaps = Vec::new();
         if !period.is_empty() {
             gaps =
                 self.archive.missing((&self.status, &self.files, &self.coverage), period, Some(self.workspace)).await?;
             gaps.extend(self.passed_over.gaps());
         }
-        Ok(Completeness { gaps: joined(gaps, period), kept_since_ms: self.kept_since_ms().max(self.coverage.began_ms) })
+        Ok(joined(gaps, period))
     }
 
     /// The gaps that a read of a whole period would report, as far as this process knows without reading it.
@@ -299,7 +291,7 @@ impl<'a> View<'a> {
         if self.hidden_until_ms >= self.kept_since_ms() {
             self.passed_over.add(self.kept_since_ms(), self.hidden_until_ms);
         }
-        Ok(self.completeness(period).await?.gaps)
+        self.gaps(period).await
     }
 
     /// The keys of an event's payloads, or of what an endpoint has of it, in order. There are at most `limit`.

@@ -12,16 +12,16 @@ use recadero_core::clock::rfc3339;
 use recadero_core::failures::recent_failures;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::journal::Gap;
 use recadero_core::store::records::{Attempt, Consequence};
+use recadero_history::Extent;
+pub use recadero_history::{Filter, StatusFilter};
 use recadero_texts::{Explanation, Locale};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-pub use self::filter::{FILTER_PARAMS, Filter, OUTCOMES, StatusFilter, time_span};
-use crate::history::archived::{ArchiveReach, start_of_log_ms};
+pub use self::filter::{FILTER_PARAMS, OUTCOMES, time_span};
 use crate::request::page::{PageParams, Params, TimeSpanParams, encode_cursor};
 use crate::request::path::EndpointPath;
 use crate::{Problem, Service};
@@ -216,12 +216,12 @@ impl From<Gap> for GapView {
 }
 
 impl ReachView {
-    fn new(reach: LogReach, archive: Option<ArchiveReach>) -> Self {
+    fn new(reach: LogReach, archive: Option<Extent>) -> Self {
         Self {
             complete_since: reach.complete_since_ms.map(rfc3339),
             oldest_at: reach.oldest_ms.map(rfc3339),
             cut_at: reach.cut_ms.map(rfc3339),
-            archive: archive.map(|ArchiveReach { since_ms, until_ms, gap }| ArchiveReachView {
+            archive: archive.map(|Extent { since_ms, until_ms, gap, .. }| ArchiveReachView {
                 since: rfc3339(since_ms),
                 until: rfc3339(until_ms),
                 gap: gap.map(GapView::from),
@@ -279,15 +279,16 @@ pub async fn list(
     let limit = params.limit()?;
     let before = params.cursor(|text| text.parse().ok())?;
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
-    let filter = Filter::from_params(&params, &service.event_types, &endpoint.config)?;
-    let part = service.log_part(&at.workspace, &at.endpoint, &filter, before, limit).await?;
+    let filter = filter::read_filter(&params, &service.event_types, &endpoint.config)?;
+    let history = service.history(&at.workspace);
+    let part = history.attempts(&endpoint, &filter, before, limit).await?;
     let policy = endpoint.config.policy_under(&service.policy);
-    let (reach, archive) = service.reach(&at.workspace, &endpoint).await?;
+    let (reach, archive) = history.reach(&endpoint).await?;
     Ok(Json(AttemptPage {
         data: part.rows.into_iter().map(|row| AttemptView::new(row, &policy)).collect(),
         next_cursor: part.next.map(|number| encode_cursor(&number.to_string())),
         reach: ReachView::new(reach, archive),
-        incomplete: part.is_incomplete || part.gap.is_some_and(|gap| gap.until_ms >= start_of_log_ms(&endpoint)),
+        incomplete: part.missing.is_incomplete(),
         stopped_early: part.has_stopped_early,
     }))
 }
@@ -300,23 +301,10 @@ impl Service {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         filter: &Filter<'_>,
-        mut before: Option<u64>,
+        before: Option<u64>,
         limit: usize,
     ) -> Result<Vec<Attempt>, Problem> {
-        let step = if filter.matches_all() { limit.min(PAGE_ROWS_MAX) } else { PAGE_ROWS_MAX };
-        let mut rows = Vec::new();
-        // The log is bounded, so the loop ends.
-        while rows.len() < limit {
-            let batch = self.store.attempts(workspace, endpoint, before, step).await?;
-            let is_last = batch.len() < step;
-            before = batch.last().map(|row| row.number);
-            rows.extend(batch.into_iter().filter(|row| filter.matches(row)));
-            if is_last {
-                break;
-            }
-        }
-        rows.truncate(limit);
-        Ok(rows)
+        Ok(self.history(workspace).recent_attempts(endpoint, filter, before, limit).await?.rows)
     }
 
     /// The failed attempts of an endpoint in the window of the error quota that ends at `at_ms`.

@@ -10,9 +10,9 @@ use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Endpoint, ResendFrom};
 use recadero_core::store::replays::ResendableEvent;
+pub use recadero_history::DroppedFilter;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
@@ -116,7 +116,7 @@ pub async fn list(
 ) -> Result<Json<Page<DroppedView>>, Problem> {
     params.allow_only(&["limit", "cursor", "reason", "event_type", "event_id", "contact_id", "since", "until"])?;
     let limit = params.limit()?;
-    let filter = DroppedFilter::from_params(&params, &service.event_types)?;
+    let filter = read_filter(&params, &service.event_types)?;
     let after = params.cursor(|text| text.parse().ok())?;
     service.endpoint(&at.workspace, &at.endpoint).await?;
     let events = service.dropped(&at.workspace, &at.endpoint, &filter, after.unwrap_or(0), limit + 1).await?;
@@ -124,37 +124,16 @@ pub async fn list(
     Ok(Json(Page { data: page.data.into_iter().flatten().collect(), next_cursor: page.next_cursor, incomplete: false }))
 }
 
-/// Selects dropped events. A field that is `None` matches all of them.
-pub struct DroppedFilter<'a> {
-    /// Why they were dropped.
-    pub reason: Option<DropReason>,
-    pub event_type: Option<&'a str>,
-    pub event_id: Option<&'a str>,
-    pub contact: Option<ContactHash>,
-    /// When they were dropped, in Unix milliseconds.
-    pub span_ms: Range<u64>,
-}
-
-impl<'a> DroppedFilter<'a> {
-    fn from_params(params: &'a Params, types: &'a EventTypes) -> Result<Self, Problem> {
-        let reasons = DropReason::ALL.into_iter().filter(|reason| reason.is_resendable());
-        let (since_ms, until_ms) = time_span(params)?;
-        Ok(Self {
-            reason: params.one_of("reason", reasons, DropReason::as_str)?,
-            event_type: params.event_type(types),
-            event_id: params.get("event_id"),
-            contact: params.get("contact_id").map(ContactHash::of),
-            span_ms: since_ms.unwrap_or(0)..until_ms.unwrap_or(u64::MAX),
-        })
-    }
-
-    fn matches(&self, event: &ResendableEvent) -> bool {
-        event.dropped.is_some_and(|(reason, dropped_ms)| {
-            self.reason.is_none_or(|wanted| wanted == reason) && self.span_ms.contains(&dropped_ms)
-        }) && self.event_type.is_none_or(|wanted| wanted == event.event_type.as_str())
-            && self.event_id.is_none_or(|wanted| wanted == event.id.as_str())
-            && self.contact.is_none_or(|wanted| event.contact == Some(wanted))
-    }
+fn read_filter<'a>(params: &'a Params, types: &'a EventTypes) -> Result<DroppedFilter<'a>, Problem> {
+    let reasons = DropReason::ALL.into_iter().filter(|reason| reason.is_resendable());
+    let (since_ms, until_ms) = time_span(params)?;
+    Ok(DroppedFilter {
+        reason: params.one_of("reason", reasons, DropReason::as_str)?,
+        event_type: params.event_type(types),
+        event_id: params.get("event_id"),
+        contact: params.get("contact_id").map(ContactHash::of),
+        span_ms: since_ms.unwrap_or(0)..until_ms.unwrap_or(u64::MAX),
+    })
 }
 
 /// Resend a dropped event
@@ -214,22 +193,10 @@ impl Service {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         filter: &DroppedFilter<'_>,
-        mut after: u64,
+        after: u64,
         limit: usize,
     ) -> Result<Vec<ResendableEvent>, Problem> {
-        let mut found = Vec::new();
-        // The lists of these events are bounded, so the loop ends.
-        while found.len() < limit {
-            let events = self.store.resendable(workspace, endpoint, after, PAGE_ROWS_MAX).await?;
-            let is_last = events.len() < PAGE_ROWS_MAX;
-            after = events.last().map_or(after, |last| last.seq);
-            found.extend(events.into_iter().filter(|event| filter.matches(event)));
-            if is_last {
-                break;
-            }
-        }
-        found.truncate(limit);
-        Ok(found)
+        Ok(self.history(workspace).dropped(endpoint, filter, after, limit).await?)
     }
 
     /// Resends all events that were dropped in a span of Unix milliseconds, in their original order. Returns their

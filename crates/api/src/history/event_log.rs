@@ -9,9 +9,9 @@ use recadero_core::clock::rfc3339;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
 use recadero_core::rate_limiter::{Rate, RateLimiter};
-use recadero_core::store::archive::Archive;
-use recadero_core::store::event_log::{Delivery, EventPage, EventQuery, LogCursor, LoggedEvent};
+use recadero_core::store::event_log::{Delivery, EventQuery, LogCursor, LoggedEvent};
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_ORDERED_LOG};
+use recadero_history::{Cause, Events, Missing};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -263,7 +263,9 @@ pub async fn list(
     } else {
         service.workspace_events(&workspace, &query).await?
     };
-    let data: Vec<_> = page.events.into_iter().map(|event| LoggedEventView::new(event, query.with_payloads)).collect();
+    let has_more = page.has_more();
+    let kept_since_ms = page.missing.kept_since_ms().unwrap_or(0);
+    let data: Vec<_> = page.rows.into_iter().map(|event| LoggedEventView::new(event, query.with_payloads)).collect();
     if !is_search && data.iter().any(LoggedEventView::has_payload) && service.is_audit_due(&workspace, reader, &query) {
         audit::describe(|details| details.is_void = false);
     }
@@ -275,16 +277,16 @@ pub async fn list(
     if data.is_empty() && is_search && !service.logs_payloads(&workspace).await? {
         note = Some(PAYLOADS_NOT_KEPT);
     }
-    let searched_since_ms = page.next.map_or(page.kept_since_ms.max(query.period().start), |next| next.at_ms);
+    let searched_since_ms = page.next.map_or(kept_since_ms.max(query.period().start), |next| next.at_ms);
     Ok(Json(EventPageView {
         data,
         next_cursor: page.next.map(|cursor| encode_cursor(&cursor_text(&service, &workspace, cursor))),
-        has_more: page.has_more,
+        has_more,
         stopped_early: page.has_stopped_early,
-        incomplete: page.is_incomplete,
-        gaps: page.gaps.into_iter().map(GapView::from).collect(),
-        cursor_expired: page.has_expired,
-        kept_since: rfc3339(page.kept_since_ms),
+        incomplete: page.missing.is_incomplete(),
+        gaps: page.missing.gaps().into_iter().map(GapView::from).collect(),
+        cursor_expired: page.missing.has(Cause::ExpiredUnread),
+        kept_since: rfc3339(kept_since_ms),
         searched_since: (is_search && !query.is_ascending).then(|| rfc3339(searched_since_ms)),
         keeps_unrouted,
         note,
@@ -315,7 +317,8 @@ pub async fn get(
     at: WorkspaceEventPath,
 ) -> Result<Json<LoggedEventView>, Problem> {
     audit::describe_void();
-    let Some(event) = service.workspace_event(&at.workspace, &at.event).await? else {
+    service.require_event_log()?;
+    let Some(event) = service.history(&at.workspace).logged_event(&at.event).await? else {
         return Err(Problem::new(Code::NotFound, why_not_found(&service, &at.workspace).await?));
     };
     let event = LoggedEventView::new(event, caller.has(Scopes::PAYLOADS_READ));
@@ -325,7 +328,7 @@ pub async fn get(
 
 /// Names every reason why the log can lack an event of this workspace.
 async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<String, Problem> {
-    let gaps = sentence_on_gaps(service, workspace).await?;
+    let gaps = sentence_on_gaps(&service.history(workspace).gaps().await?);
     let detail = format!("the log has no such event: it was not received, or has expired or was erased{gaps}");
     let unrouted = if !service.keeps_unrouted_events() {
         UNROUTED_NOT_KEPT
@@ -338,12 +341,11 @@ async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<Str
 }
 
 /// What follows the statement that an event was not found. It is empty unless there is an archive with gaps.
-pub(super) async fn sentence_on_gaps(service: &Service, workspace: &WorkspaceId) -> Result<String, Problem> {
-    let Some(archive) = service.archive() else { return Ok(String::new()) };
-    let gaps = archive.gaps(workspace, 0..u64::MAX).await?;
-    let Some((first, last)) = gaps.first().zip(gaps.last()) else { return Ok(String::new()) };
+pub(super) fn sentence_on_gaps(missing: &Missing) -> String {
+    let gaps = missing.gaps();
+    let Some((first, last)) = gaps.first().zip(gaps.last()) else { return String::new() };
     let (since, until) = (rfc3339(first.since_ms), rfc3339(last.until_ms));
-    Ok(format!(". It may also be in one of the log's gaps between {since} and {until}"))
+    format!(". It may also be in one of the log's gaps between {since} and {until}")
 }
 
 /// A cursor names its workspace, because it would skip events in the log of another.
@@ -387,14 +389,14 @@ fn read_query(service: &Service, workspace: &WorkspaceId, params: &Params) -> Re
 
 impl Service {
     /// Returns a page of a workspace's events. The caller checks who may read payloads.
-    pub async fn workspace_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> Result<EventPage, Problem> {
-        let archive = self.event_log()?;
+    pub async fn workspace_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> Result<Events, Problem> {
+        self.require_event_log()?;
         let following = &self.limiters.event_log.following;
         if query.is_ascending && following.try_consume(workspace.clone(), 1, self.clock.monotonic()).is_err() {
             let detail = "this workspace asks for new events too often; wait a second whenever `has_more` is false";
             return Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(1)));
         }
-        Ok(archive.logged_events(workspace, query).await?)
+        Ok(self.history(workspace).events(query).await?)
     }
 
     /// Returns a page for a query with `contains`. Even an empty one tells something about the payloads, so every search
@@ -404,12 +406,12 @@ impl Service {
         workspace: &WorkspaceId,
         reader: Proof<'_>,
         query: &EventQuery,
-    ) -> Result<EventPage, Problem> {
+    ) -> Result<Events, Problem> {
         if !reader.access().has(Scopes::PAYLOADS_READ) {
             let detail = "this token lacks the scope payloads:read, which `contains` needs";
             return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
         }
-        self.event_log()?;
+        self.require_event_log()?;
         if self.limiters.event_log.searching.try_consume(workspace.clone(), 1, self.clock.monotonic()).is_err() {
             let detail = "this workspace searches its payloads too often; wait a second, and narrow the period";
             return Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(1)));
@@ -425,16 +427,10 @@ impl Service {
         Ok(self.has_archive() && !self.workspace(workspace).await?.record.retention.deletes_payloads)
     }
 
-    /// Returns the latest event with an id, with its payload. The caller checks who may read that.
-    pub async fn workspace_event(&self, workspace: &WorkspaceId, id: &EventId) -> Result<Option<LoggedEvent>, Problem> {
-        Ok(self.event_log()?.logged_event(workspace, id).await?)
-    }
-
     /// Whether the log may have events of a workspace. One that was never set up can have those that no endpoint got.
     pub async fn has_logged_events(&self, workspace: &WorkspaceId) -> Result<bool, Problem> {
-        let Some(archive) = self.archive() else { return Ok(false) };
-        let page = archive.logged_events(workspace, &EventQuery { limit: 1, ..EventQuery::default() }).await?;
-        Ok(!page.events.is_empty() || page.has_more || page.is_incomplete)
+        let page = self.history(workspace).events(&EventQuery { limit: 1, ..EventQuery::default() }).await?;
+        Ok(!page.has_ended_empty() || page.missing.is_incomplete())
     }
 
     /// Whether the log also gets the events that no endpoint got.
@@ -454,14 +450,15 @@ impl Service {
         self.limiters.event_log.audited.try_consume(read, AUDITED_EVERY_SECONDS, self.clock.monotonic()).is_ok()
     }
 
-    fn event_log(&self) -> Result<&dyn Archive, Problem> {
-        self.archive().ok_or_else(|| {
-            let advice = if self.archive.is_some() && self.store.format() < FORMAT_ARCHIVE {
-                "RECADERO_ARCHIVE_URL has no effect until the operator has finished the upgrade with `recadero migrate`"
-            } else {
-                "the operator can turn it on with RECADERO_ARCHIVE_URL"
-            };
-            Problem::new(Code::Conflict, format!("the log of a workspace's events needs an archive; {advice}"))
-        })
+    fn require_event_log(&self) -> Result<(), Problem> {
+        if self.has_archive() {
+            return Ok(());
+        }
+        let advice = if self.archive.is_some() && self.store.format() < FORMAT_ARCHIVE {
+            "RECADERO_ARCHIVE_URL has no effect until the operator has finished the upgrade with `recadero migrate`"
+        } else {
+            "the operator can turn it on with RECADERO_ARCHIVE_URL"
+        };
+        Err(Problem::new(Code::Conflict, format!("the log of a workspace's events needs an archive; {advice}")))
     }
 }

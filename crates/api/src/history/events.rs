@@ -5,7 +5,6 @@ pub mod unblock;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue};
@@ -15,30 +14,24 @@ use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::EventState;
-use recadero_core::store::journal::ArchivedResend;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Endpoint, ResendFrom};
 use recadero_core::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
 use recadero_core::webhook::reconstructed_headers;
+use recadero_history::EventRecord;
 use serde::Serialize;
 use serde_json::value::RawValue;
-use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use self::queue_place::QueuePlaceView;
 use crate::access::scopes::Scopes;
 use crate::history::attempts::AttemptView;
-use crate::history::event_record::EventRecord;
-use crate::history::lookup::FRONT;
 use crate::request::path::{EndpointPath, EventPath};
 use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
 
 /// How often an event is read from the archive for a resend, if erasures in its workspace come in between.
 const READS_PER_RESEND_MAX: usize = 4;
-
-/// How long the resend of a payload that the store has waits for the archive.
-const ARCHIVE_CHECK_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// An event at an endpoint.
 #[derive(Serialize, ToSchema)]
@@ -75,8 +68,8 @@ pub struct EventView {
     settings_changed: bool,
     /// All attempts for the event in the log, newest first.
     attempts: Vec<AttemptView>,
-    /// Present and true if attempts may be missing, because the archive has a gap or cannot be read, or if the search of a
-    /// long queue did not finish.
+    /// Present and true if attempts or the payload may be missing, because the archive has a gap or cannot be read, or if the
+    /// search of a long queue did not finish.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     incomplete: bool,
 }
@@ -185,11 +178,10 @@ impl Service {
     /// What the API shows of an event. Its payload is hidden from callers who may not read it.
     pub(crate) async fn event_view(&self, caller: &Caller, at: EventPath) -> Result<EventView, Problem> {
         let config = self.endpoint(&at.workspace, &at.endpoint).await?.config;
-        let Some(record) = self.event_record(&at.workspace, &at.endpoint, &at.event).await? else {
-            let gaps = super::event_log::sentence_on_gaps(self, &at.workspace).await?;
-            return Err(Problem::no_event().followed_by(&gaps));
+        let mut answer = self.history(&at.workspace).event(&at.endpoint, &at.event).await?;
+        let Some(EventRecord { event_type, state, located, attempts }) = answer.rows.pop() else {
+            return Err(Problem::no_event().followed_by(&super::event_log::sentence_on_gaps(&answer.missing)));
         };
-        let EventRecord { event_type, state, located, attempts, is_incomplete, gaps } = record;
         let (event, place) = located.map_or((None, None), |located| (Some(located.event), located.place));
         let may_read = caller.has(Scopes::PAYLOADS_READ);
         let newest = attempts.iter().find(|row| !row.row.outcome.is_skip());
@@ -216,7 +208,7 @@ impl Service {
             reason: state.and_then(EventState::reason),
             url: newest.and_then(|newest| url_of(newest, &config)).map(str::to_owned),
             settings_changed: has_own_headers && newest.is_some_and(|newest| has_changed_since(newest, &config)),
-            incomplete: is_incomplete || !gaps.is_empty(),
+            incomplete: answer.missing.is_incomplete(),
             event_id: at.event,
             received_at: event.as_ref().map(|event| rfc3339(event.at_ms)),
             payload: event.filter(|_| may_read).and_then(|event| serde_json::from_slice(&event.body).ok()),
@@ -234,23 +226,8 @@ impl Service {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<(Option<LocatedEvent>, Vec<Attempt>)>, Problem> {
-        Ok(self.event_record(workspace, endpoint, event).await?.map(|record| (record.located, record.attempts)))
-    }
-
-    /// Returns an event with its payload, or the error `not_found`.
-    pub async fn payload(&self, at: &EventPath) -> Result<QueuedEvent, Problem> {
-        if let Some(located) = self.store.look_up(&at.workspace, &at.endpoint, &at.event, FRONT).await?.found() {
-            // The logs are only needed to choose between several payloads with the id.
-            let listed = self.store.dropped_event(&at.workspace, &at.endpoint, &at.event).await?;
-            let is_only = !self.has_archive()
-                && !located.event.resend
-                && listed.is_none_or(|listed| listed.event == located.event);
-            if is_only || located.place.is_some() {
-                return Ok(located.event);
-            }
-        }
-        let record = self.event_record(&at.workspace, &at.endpoint, &at.event).await?;
-        record.and_then(|record| record.located).map(|located| located.event).ok_or_else(Problem::no_event)
+        let record = self.history(workspace).event(endpoint, event).await?.rows.pop();
+        Ok(record.map(|record| (record.located, record.attempts)))
     }
 
     /// Returns at most `limit` finished events whose payloads are kept, newest first.
@@ -272,10 +249,10 @@ impl Service {
         endpoint: &EndpointId,
         event: EventId,
     ) -> Result<(), Problem> {
-        let sources = self.sources_of(workspace, endpoint, &event).await?;
+        let sources = self.history(workspace).stored_resend(endpoint, &event).await?;
         if !self.resend_stored(workspace, endpoint, &event, &sources).await? {
             // An event that is waiting or being delivered has a payload as well.
-            if !sources.is_empty() && self.locate_event(workspace, endpoint, &event).await?.is_some() {
+            if !sources.is_empty() && self.history(workspace).locate(endpoint, &event).await?.is_some() {
                 let detail = "the event is already waiting for delivery; wait for its attempts";
                 return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::EventWaiting));
             }
@@ -286,39 +263,6 @@ impl Service {
         }
         self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count: 1, event_id: Some(&event) });
         Ok(())
-    }
-
-    /// Where the store may have the payload that an event's page shows. Nowhere if it only has earlier events with the id.
-    async fn sources_of(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        id: &EventId,
-    ) -> Result<Vec<ResendFrom>, Problem> {
-        let both = vec![ResendFrom::Kept, ResendFrom::Dropped];
-        let located = self.store.look_up(workspace, endpoint, id, FRONT).await?.found();
-        let Some(LocatedEvent { event: found, place: None }) = located else { return Ok(both) };
-        let listed = self.store.dropped_event(workspace, endpoint, id).await?.map(|listed| listed.event);
-        let is_only_in_store = !found.resend && listed.as_ref().is_none_or(|listed| *listed == found);
-        let mut with_archive = None;
-        // Only the archive can know a later event with the id, but a resend must work while it is unavailable.
-        if self.has_archive() {
-            with_archive = timeout(ARCHIVE_CHECK_TIME_MAX, self.event_record(workspace, endpoint, id)).await.ok();
-        }
-        let record = match with_archive {
-            Some(Ok(record)) => record,
-            _ if is_only_in_store => return Ok(both),
-            _ => self.event_record_with(None, workspace, endpoint, id).await?,
-        };
-        let Some(shown) = record.and_then(|record| record.located) else { return Ok(Vec::new()) };
-        let mut sources = Vec::new();
-        if listed.is_some_and(|listed| listed.body == shown.event.body) {
-            sources.push(ResendFrom::Dropped);
-        }
-        if found.body == shown.event.body {
-            sources.push(ResendFrom::Kept);
-        }
-        Ok(sources)
     }
 
     /// Resends a finished or dropped event. Returns whether the store has it.
@@ -344,18 +288,9 @@ impl Service {
         endpoint: &EndpointId,
         id: &EventId,
     ) -> Result<bool, Problem> {
-        let (Some(archive), Some(journal)) = (self.archive(), self.store.journal()) else { return Ok(false) };
+        let Some(journal) = self.store.journal() else { return Ok(false) };
         for _ in 0..READS_PER_RESEND_MAX {
-            let archived = archive.event(workspace, endpoint, id).await?;
-            // After a gap, the event that people see can be a later one with the id, whose payload is gone.
-            if archived.event.is_some()
-                && !self.has_all_attempts(workspace, &archived).await?
-                && self.event_record(workspace, endpoint, id).await?.is_none_or(|record| record.located.is_none())
-            {
-                return Ok(false);
-            }
-            let Some(event) = archived.event else { return Ok(false) };
-            let request = ArchivedResend { events: vec![event], erased_ms: archived.erased_ms, replay: None };
+            let Some(request) = self.history(workspace).archived_resend(endpoint, id).await? else { return Ok(false) };
             if journal.resend_archived(workspace, endpoint, &request).await?.is_some() {
                 return Ok(true);
             }

@@ -1,8 +1,5 @@
 //! Replays: resend many events of an endpoint, a few at a time. The deliverers do the work.
 
-mod source;
-mod stored;
-
 use std::sync::Arc;
 
 use axum::Json;
@@ -11,18 +8,14 @@ use recadero_core::clock::rfc3339;
 use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::parsing::input::typed;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::archive::{Archive, Counted};
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_REPLAYS_WITHOUT_DISCARDED};
-use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
+use recadero_history::{FurtherBack, ReplayPlan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
-use self::source::FurtherBack;
-pub use self::source::{LeftOut, ReplayPlan};
-use self::stored::Selected;
 use crate::document::schemas;
 use crate::history::attempts::GapView;
 use crate::request::body::{Body, object};
@@ -237,13 +230,13 @@ pub async fn create(
             "is missing; a replay of the archive needs it",
         ));
     }
-    let further_back = service.further_back(&at, &filter).await?;
+    let further_back = service.history(&at.workspace).advise(&at.endpoint, &filter).await?;
     if request.dry_run {
         audit::describe_void();
-        let Counted { events: matched, is_partial: partial } =
-            service.count_replay(&at.workspace, &at.endpoint, &filter).await?;
-        let gaps = service.gaps(&at.workspace, &filter).await?.into_iter().map(GapView::from).collect();
-        return Ok(Json(ReplayView { matched, partial, gaps, ..ReplayView::default() }.with_advice(further_back)));
+        let plan = service.plan_from(&at.workspace, &at.endpoint, &filter).await?;
+        let gaps = plan.missing.gaps().into_iter().map(GapView::from).collect();
+        let counted = ReplayView { matched: plan.events, partial: plan.is_estimate(), gaps, ..ReplayView::default() };
+        return Ok(Json(counted.with_advice(further_back)));
     }
     service.require_plan(&at.workspace).await?;
     let replay = service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
@@ -323,13 +316,13 @@ impl Service {
         let reads_archive = filter.archived_part().is_some();
         if reads_archive {
             // The store's clock has given the events their times. Later ones are sent anyway.
-            created_ms = self.require_archive(workspace).await?.1.now_ms;
+            self.require_archive()?;
+            created_ms = self.history(workspace).extent().await?.map_or(created_ms, |extent| extent.now_ms);
             filter.until_ms = Some(filter.period().end.min(created_ms + 1));
         }
         // A count that fails must not use up the key.
         let is_free = last.as_ref().is_none_or(|last| last.state != ReplayState::Running);
-        let counted = if is_free { Some(self.select(workspace, endpoint, &filter).await?) } else { None };
-        let gaps = if is_free { self.gaps(workspace, &filter).await? } else { Vec::new() };
+        let counted = if is_free { Some(self.plan_from(workspace, endpoint, &filter).await?) } else { None };
         let claim = key.as_ref().map(|key| EphemeralKey::of(&["replay", workspace.as_str(), endpoint.as_str(), key]));
         if let Some(claim) = &claim
             && let Some(known) = self.store.put_if_absent(claim, &id, KEY_TTL).await?
@@ -339,7 +332,7 @@ impl Service {
             let detail = "was already used for an earlier replay; use a new key";
             return same.ok_or_else(|| Problem::with_field(Code::Conflict, "Idempotency-Key", detail));
         }
-        if let Some(Selected { selection, events: matched, until, .. }) = counted {
+        if let Some(ReplayPlan { selection, events: matched, until, missing, .. }) = counted {
             let replay = Replay {
                 version: last.map_or(0, |last| last.version) + 1,
                 id,
@@ -350,7 +343,7 @@ impl Service {
                 resent: 0,
                 after: 0,
                 until,
-                gaps,
+                gaps: missing.gaps(),
                 selection,
             };
             if self.store.put_replay(workspace, endpoint, &replay).await? {
@@ -404,58 +397,31 @@ impl Service {
         endpoint: &EndpointId,
         filter: &ReplayFilter,
     ) -> Result<(u64, u64), Problem> {
-        let Selected { events, until, .. } = self.select(workspace, endpoint, filter).await?;
+        let ReplayPlan { events, until, .. } = self.plan_from(workspace, endpoint, filter).await?;
         Ok((events, until))
     }
 
-    /// Selects the events that come from the store, and adds the count of those that come from the archive.
-    async fn select(
+    /// Plans a replay from the sources that its filter names, if the installation has them.
+    async fn plan_from(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         filter: &ReplayFilter,
-    ) -> Result<Selected, Problem> {
-        let mut selected = Selected::default();
-        if !filter.archive {
-            selected = self.select_stored(workspace, endpoint, filter).await?;
+    ) -> Result<ReplayPlan, Problem> {
+        if filter.archived_part().is_some() {
+            self.require_archive()?;
         }
-        if let Some(archived) = filter.archived_part() {
-            selected.events += self.count_replay(workspace, endpoint, &archived).await?.events;
-        }
-        Ok(selected)
-    }
-
-    /// Counts the events that a replay would take from the source that its filter names.
-    pub async fn count_replay(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        filter: &ReplayFilter,
-    ) -> Result<Counted, Problem> {
-        if !filter.archive {
-            let events = self.select_stored(workspace, endpoint, filter).await?.events;
-            return Ok(Counted { events, is_partial: false });
-        }
-        let (archive, _) = self.require_archive(workspace).await?;
         if filter.missed {
             self.require_format(FORMAT_EVENT_LOG, "missed", "a replay of missed events")?;
         }
-        Ok(archive.count_replay(workspace, endpoint, filter).await?)
+        Ok(self.history(workspace).plan_from(endpoint, filter).await?)
     }
 
-    async fn gaps(&self, workspace: &WorkspaceId, filter: &ReplayFilter) -> Result<Vec<Gap>, Problem> {
-        match self.archive().zip(filter.archived_part()) {
-            Some((archive, filter)) => Ok(archive.gaps(workspace, filter.period()).await?),
-            None => Ok(Vec::new()),
-        }
-    }
-
-    async fn require_archive(&self, workspace: &WorkspaceId) -> Result<(&dyn Archive, JournalStatus), Problem> {
+    fn require_archive(&self) -> Result<(), Problem> {
         if self.archive.is_some() {
             self.require_format(FORMAT_ARCHIVE, "archive", "the archive")?;
         }
         let sentence = "this installation has no archive; without it, a replay resends the events that are still kept";
-        let archive = self.archive().zip(self.journal_status(workspace).await?);
-        archive.ok_or_else(|| Problem::with_field(Code::Conflict, "archive", sentence))
+        if self.has_archive() { Ok(()) } else { Err(Problem::with_field(Code::Conflict, "archive", sentence)) }
     }
 }

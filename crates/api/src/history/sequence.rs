@@ -86,7 +86,9 @@ pub async fn list(
         text.parse().ok().filter(|after| *after <= SEQUENCE_MAX).ok_or_else(invalid)
     })?;
     let after = params.cursor(|text| text.parse().ok())?.unwrap_or(after);
-    let (history, incomplete) = service.history_part(&at.workspace, &at.endpoint, after, limit).await?;
-    let data = history.events.into_iter().map(SequenceEntryView::from).collect();
-    Ok(Json(Page { incomplete, ..Page::with_cursor(data, history.next.map(|next| next.to_string())) }))
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = service.history(&at.workspace).sequence(&endpoint, after, limit).await?;
+    let incomplete = page.missing.is_incomplete();
+    let data = page.rows.into_iter().map(SequenceEntryView::from).collect();
+    Ok(Json(Page { incomplete, ..Page::with_cursor(data, page.next.map(|next| next.to_string())) }))
 }

@@ -226,10 +226,10 @@ impl Service {
             let query = EventQuery { contact: Some(contact), limit: 1, ..EventQuery::default() };
             let page =
                 tokio::time::timeout(LOOKUP_TIME_MAX, self.workspace_events(workspace, &query)).await.ok()?.ok()?;
-            if !page.events.is_empty() {
+            if !page.rows.is_empty() {
                 return Some(true);
             }
-            if page.has_more || page.is_incomplete {
+            if page.has_more() || page.missing.is_incomplete() {
                 return None;
             }
         }

@@ -41,8 +41,8 @@ impl Page {
         if self.found.examined_until.is_some() {
             since_ms = since_ms.max(self.examined_ms);
         }
-        let gap = view.completeness(&(since_ms..query.period.end)).await?.gaps.pop();
-        Ok(ArchivedAttempts { gap, is_incomplete: view.passed_over.has_any(), ..self.found })
+        let gaps = view.gaps(&(since_ms..query.period.end)).await?;
+        Ok(ArchivedAttempts { gaps, is_incomplete: view.passed_over.has_any(), ..self.found })
     }
 }
 

@@ -2,12 +2,12 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_api::Service;
-use recadero_api::history::event_record::StoredRecords;
 use recadero_api::request::segment;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::store::history::EventState;
 use recadero_core::store::records::{Attempt, AttemptRow, Consequence, Endpoint};
+use recadero_history::Records;
 
 use super::event::event_state::{Wait, badge};
 use crate::texts::{Text, Texts};
@@ -111,7 +111,7 @@ impl AttemptSummary {
     }
 
     /// For a row that stands for its event, shows the state of the event, with the failure as its cause.
-    pub fn show_present(&mut self, texts: &Texts, endpoint: &Endpoint, records: &StoredRecords) {
+    pub fn show_present(&mut self, texts: &Texts, endpoint: &Endpoint, records: &Records) {
         let wait = Wait::of(endpoint, records.located.as_ref(), records.attempts.first());
         let is_stopped = endpoint.paused || endpoint.disabled.is_some();
         self.next = None;

@@ -18,6 +18,7 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::FailureReason;
+use recadero_core::clock::millis;
 use recadero_core::failures::FailureCause;
 use recadero_core::ids::EventId;
 use recadero_core::store::seek::Seek;
@@ -128,9 +129,9 @@ async fn list(
     };
     let filter = query.filter(&endpoint.config);
     let before = newest.map(|newest| newest.saturating_add(1)).or(query.before);
-    let log = if query.looks_back()
-        && let Some(mut part) = EventLog::read_part(&service, &at, &filter, before).await?
-    {
+    let history = service.history(&at.workspace);
+    let log = if query.looks_back() && service.has_archive() {
+        let mut part = EventLog::read_part(&history, &endpoint, &filter, before).await?;
         part.totals = EventLog::read(&service, &at, &Filter::default(), None).await?.totals;
         part
     } else {
@@ -152,8 +153,8 @@ async fn list(
     let send_again = selection.map(|selection| SendAgain::of_log(&service, &page, path, selection, what));
     let count_new = query.to_url_query("after", &log.newest.to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
-    let extent = service.log_extent(&at.workspace, &endpoint).await?;
-    let is_part = extent.kept_for.is_some() && log.older.is_some();
+    let (reach, extent) = history.reach(&endpoint).await?;
+    let is_part = extent.is_some() && log.older.is_some();
     let count = if is_part { texts.log.events_in_part } else { texts.log.events };
     let (count, totals) = (count(log.count()), log.totals);
     let Some(mut list) = log.page(&service, texts, &endpoint, path, (&seek, query.sort), PAGE_ROWS) else {
@@ -176,12 +177,12 @@ async fn list(
         _ => None,
     };
     let limits = &service.policy.limits;
-    let reach = extent.reach;
-    let kept = match extent.kept_for {
-        Some(age) => (texts.log.archived)(&duration(age)),
+    let cut_ms = reach.cut_ms.filter(|cut_ms| extent.is_none() && cut_ms + millis(limits.log_age) > service.now_ms());
+    let kept = match extent {
+        Some(extent) => (texts.log.archived)(&duration(extent.kept_for)),
         None => (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),
     };
-    let older = older.filter(|_| extent.kept_for.is_some() && reach.oldest_ms.is_some() && list.is_last());
+    let older = older.filter(|_| extent.is_some() && reach.oldest_ms.is_some() && list.is_last());
     let continuation = match &older {
         Some(older) if list.rows.is_empty() && query.has_filter() && !query.is_live && !is_incomplete => {
             Some(Continuation::new(texts, format!("{path}/attempts?{older}"), &params))
@@ -196,8 +197,8 @@ async fn list(
         reasons: reasons(texts, endpoint.config.timeout_under(&service.policy)),
         kept,
         complete_since: reach.complete_since_ms.map(Timestamp),
-        cut_at: reach.cut_ms.map(Timestamp),
-        gap: extent.gap.map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))),
+        cut_at: cut_ms.map(Timestamp),
+        gap: extent.and_then(|extent| extent.gap).map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))),
         is_incomplete,
         older,
         continuation,

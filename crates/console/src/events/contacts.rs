@@ -82,7 +82,8 @@ pub async fn complete(
             }
             let attempts = std::mem::take(&mut row.undecided);
             let id = &row.latest.event_id;
-            let records = service.records_with(&at.workspace, &at.endpoint, id, attempts, row.missing_until_ms).await?;
+            let records =
+                service.history(&at.workspace).records_with(&at.endpoint, id, attempts, row.missing_until_ms).await?;
             row.latest.show_present(page.texts, endpoint, &records);
             Ok(records.located)
         });
@@ -111,8 +112,8 @@ async fn locate(
 ) -> Result<Vec<LocatedEvent>, Problem> {
     let deadline = service.clock.monotonic() + LOOKUP_TIME_MAX;
     let in_time = stream::iter(events).take_while(|_| future::ready(service.clock.monotonic() < deadline));
-    let find =
-        async |(event, seq): (EventId, u64)| service.locate_numbered(&at.workspace, &at.endpoint, &event, seq).await;
+    let history = service.history(&at.workspace);
+    let find = async |(event, seq): (EventId, u64)| history.locate_at(&at.endpoint, &event, seq).await;
     let found: Vec<_> = in_time.map(find).buffered(CONCURRENT_READS).try_collect().await?;
     Ok(found.into_iter().flatten().collect())
 }

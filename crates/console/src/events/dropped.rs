@@ -174,7 +174,7 @@ async fn resend_button(
     let Some(selection) = filters.to_selection() else { return Ok(None) };
     let mut counted = selection.clone();
     counted.move_to_arrivals(service, at).await?;
-    let events = service.plan_from(at, counted.to_filter(service)?).await?.events;
+    let events = service.history(&at.workspace).plan_from(&at.endpoint, &counted.to_filter(service)?).await?.events;
     let label = (page.texts.replay.counted)(events);
     Ok((events > 0).then(|| SendAgain::named(page, path, &page.context.path, selection, label)))
 }

@@ -9,7 +9,6 @@ use axum::extract::State;
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use recadero_api::history::event_record::EventRecord;
 use recadero_api::history::events::unblock::holds_events;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, EventPath};
@@ -19,6 +18,7 @@ use recadero_core::store::history::EventState;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
 use recadero_core::webhook::batch::body_of_one;
+use recadero_history::{Answer, EventRecord};
 
 use self::elsewhere::Elsewhere;
 use self::event_state::{Badge, Wait, detailed_badge};
@@ -117,11 +117,11 @@ async fn event(
         audit::describe_void();
     }
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
-    let record = service.event_record(&at.workspace, &at.endpoint, &at.event).await?;
-    let record = record.ok_or_else(|| not_found(&service))?;
+    let Answer { mut rows, missing, .. } = service.history(&at.workspace).event(&at.endpoint, &at.event).await?;
+    let record = rows.pop().ok_or_else(|| not_found(&service))?;
     let wait = Wait::of(&endpoint, record.located.as_ref(), record.attempts.first());
     let badge = detailed_badge(texts, &record, wait);
-    let EventRecord { event_type, state, located, mut attempts, is_incomplete, gaps } = record;
+    let EventRecord { event_type, state, located, mut attempts } = record;
     if located.is_none() {
         audit::describe_void();
     }
@@ -182,8 +182,8 @@ async fn event(
         state: badge,
         reason: if let Some(EventState::Dropped(reason)) = state { Some(reason_name(texts, reason)) } else { None },
         copy_state: if state == Some(EventState::Delivered) { wait.map(|wait| wait.badge(texts)) } else { None },
-        is_incomplete,
-        gaps: gaps.iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect(),
+        is_incomplete: missing.is_interrupted(),
+        gaps: missing.gaps().iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect(),
         // An event that is in the queue is sent anyway, and one that was skipped would be skipped again.
         can_resend: may_resend(&page, &endpoint)
             && stored.is_some()
@@ -193,7 +193,7 @@ async fn event(
         can_retry: may_act && (is_due_later || is_first && endpoint.is_in_pause(service.now_ms())),
         can_skip: may_act && (awaits_retry || wait == Some(Wait::Held) && holds_events(&endpoint)),
         skip_label: skip_label(texts, &endpoint),
-        is_expired: stored.is_none(),
+        is_expired: stored.is_none() && missing.require_finished().is_ok(),
         body,
         shows_failure: attempts.iter().any(|attempt| attempt.is_open && attempt.explanation.is_some()),
         attempts,
@@ -212,7 +212,8 @@ async fn event(
 
 /// The error for an event of which there is no record.
 pub fn not_found(service: &Service) -> Problem {
-    let kept_for = duration(service.history_age());
+    let archived_for = service.policy.archive.map(|archive| archive.retention).unwrap_or_default();
+    let kept_for = duration(service.policy.limits.log_age.max(archived_for));
     problem::new(Code::NotFound, ProblemReason::EventNotInLog { kept_for })
 }
 
@@ -229,7 +230,7 @@ async fn download_body(
     State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    let event = service.payload(&at).await?;
+    let event = service.history(&at.workspace).payload(&at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)?;
     let headers = [
         (header::CONTENT_TYPE, HeaderValue::from_static("application/json")),
         (header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment; filename=\"event.json\"")),

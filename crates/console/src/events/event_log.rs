@@ -18,6 +18,7 @@ use recadero_core::ids::EventId;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::seek::Seek;
+use recadero_history::Reader;
 
 use super::attempt_summary::AttemptSummary;
 use crate::texts::Texts;
@@ -151,14 +152,14 @@ impl EventLog {
         }
     }
 
-    /// Reads the newest attempts below a number that match a filter, of any age. `None` if the log has only recent ones.
+    /// Reads the newest attempts below a number that match a filter, of any age.
     pub async fn read_part(
-        service: &Service,
-        at: &EndpointPath,
+        history: &Reader<'_>,
+        endpoint: &Endpoint,
         filter: &Filter<'_>,
         before: Option<u64>,
-    ) -> Result<Option<Self>, Problem> {
-        let Some(part) = service.look_back(at, filter, before, PART_ATTEMPTS).await? else { return Ok(None) };
+    ) -> Result<Self, Problem> {
+        let part = history.attempts(endpoint, filter, before, PART_ATTEMPTS).await?;
         let is_selection = filter.outcome.is_some()
             || filter.status.is_some()
             || filter.reason.is_some()
@@ -166,7 +167,8 @@ impl EventLog {
             || filter.until_ms.is_some()
             || before.is_some();
         let log = Self::new(part.rows, filter);
-        Ok(Some(Self { complete_from: 0, older: part.next, is_selection, is_incomplete: part.is_incomplete, ..log }))
+        let is_incomplete = part.missing.is_interrupted();
+        Ok(Self { complete_from: 0, older: part.next, is_selection, is_incomplete, ..log })
     }
 
     /// Groups attempts, newest first.

@@ -7,12 +7,13 @@ use std::sync::Arc;
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::access::auth::Proof;
-use recadero_api::history::event_search::{Findings, FoundEvent, PayloadSearch, SearchReach};
-use recadero_api::history::stored_events::StoredEvents;
+use recadero_api::history::event_search::PayloadSearch;
 use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::parsing::search_term::TERM_CHARS_MAX;
+use recadero_core::store::event_log::{Delivery, LoggedEvent};
+use recadero_history::{Cause, Events, Limit, Missing};
 
 use super::event::event_state::badge;
 use super::workspace_event;
@@ -48,14 +49,14 @@ pub struct FoundEvents {
     interruption: Option<Text>,
     /// The page that searches the bodies, if this one has not.
     bodies: Option<String>,
-    reach: Reach,
+    reach: SearchNotes,
 }
 
 /// The template escapes its values.
 impl HtmlSafe for FoundEvents {}
 
-/// How far a search has looked.
-pub struct Reach {
+/// The sentences that say how far a search has looked.
+pub struct SearchNotes {
     /// Sentences, some of which end with a time.
     pub notes: Vec<(String, Option<Timestamp>)>,
     pub gaps: Vec<(Timestamp, Timestamp)>,
@@ -87,15 +88,16 @@ impl FoundEvents {
         let texts = page.texts;
         let own = &texts.workspace_events;
         let session = page.context.session.as_ref().ok_or_else(crate::page_not_found)?;
-        let mut found = service.search_events(workspace, Proof::Session(session), &query.to_search(PAGE_ROWS)).await?;
+        let (mut found, payloads) =
+            service.search_events(workspace, Proof::Session(session), &query.to_search(PAGE_ROWS)).await?;
         let href =
             |query: SearchQuery| format!("{}/workspaces/{workspace}/events?{}", page.base(), query.to_url_query());
 
         let mut continuation = None;
         let mut older = None;
         if found.next.is_some() {
-            let shown = query.found.unwrap_or(0).saturating_add(found.events.len());
-            let is_in_bodies = found.payloads == Some(PayloadSearch::Done);
+            let shown = query.found.unwrap_or(0).saturating_add(found.rows.len());
+            let is_in_bodies = payloads == Some(PayloadSearch::Done);
             let next = SearchQuery { cursor: found.next, is_in_bodies, ..query.clone() };
             if found.has_stopped_early && shown < PAGE_ROWS {
                 continuation = Some(Continuation::new(texts, href(SearchQuery { found: Some(shown), ..next }), params));
@@ -103,30 +105,30 @@ impl FoundEvents {
                 older = Some(href(SearchQuery { found: None, is_later_page: true, ..next }));
             }
         }
-        let interruption = match found.payloads {
+        let interruption = match payloads {
             Some(PayloadSearch::TooOften) => Some(own.bodies_too_often),
             Some(PayloadSearch::Unavailable) => Some(own.bodies_unavailable),
             _ => None,
         };
-        let offers_bodies = interruption.is_some() || found.payloads == Some(PayloadSearch::NotNeeded);
+        let offers_bodies = interruption.is_some() || payloads == Some(PayloadSearch::NotNeeded);
 
-        let mut reach = Reach::of(service, texts, &found.reach);
-        reach.notes.splice(0..0, note_on_bodies(texts, query, &found));
+        let mut reach = SearchNotes::of(service, texts, &found.missing);
+        reach.notes.splice(0..0, note_on_bodies(texts, query, &found, payloads));
         let mut nothing = None;
         if found.has_ended_empty() && !query.has_found() && interruption.is_none() {
-            nothing = Some(why_nothing(texts, query, &found.reach));
-            if found.payloads == Some(PayloadSearch::NoLog) {
+            nothing = Some(why_nothing(texts, query, &found.missing));
+            if payloads == Some(PayloadSearch::NoLog) {
                 reach.notes.push((own.unwanted_not_kept.to_owned(), None));
             }
         }
-        if found.events.len() > STORED_ROWS_MAX {
-            reach.notes.push(((own.newest)(STORED_ROWS_MAX, found.events.len()), None));
+        if found.rows.len() > STORED_ROWS_MAX {
+            reach.notes.push(((own.newest)(STORED_ROWS_MAX, found.rows.len()), None));
             reach.is_cut_short = true;
-            found.events.truncate(STORED_ROWS_MAX);
+            found.rows.truncate(STORED_ROWS_MAX);
         }
         Ok(Self {
             texts,
-            rows: rows(service, page, workspace, found.events).await?,
+            rows: rows(service, page, workspace, found.rows).await?,
             nothing,
             continuation,
             older,
@@ -152,11 +154,16 @@ impl FoundEvents {
 }
 
 /// How far back the bodies were searched, or why they cannot be.
-fn note_on_bodies(texts: &Texts, query: &SearchQuery, found: &Findings) -> Option<(String, Option<Timestamp>)> {
+fn note_on_bodies(
+    texts: &Texts,
+    query: &SearchQuery,
+    found: &Events,
+    payloads: Option<PayloadSearch>,
+) -> Option<(String, Option<Timestamp>)> {
     let texts = &texts.workspace_events;
-    let reason = match found.payloads? {
+    let reason = match payloads? {
         PayloadSearch::Done => {
-            let since_ms = found.next.map(|next| next.at_ms).or(found.reach.kept_since_ms.max(query.since_ms));
+            let since_ms = found.next.map(|next| next.at_ms).or(found.missing.kept_since_ms().max(query.since_ms));
             return Some((texts.bodies_searched.to_owned(), since_ms.map(Timestamp)));
         }
         PayloadSearch::NoLog => texts.bodies_no_log.to_owned(),
@@ -168,62 +175,48 @@ fn note_on_bodies(texts: &Texts, query: &SearchQuery, found: &Findings) -> Optio
     Some((reason, None))
 }
 
-fn why_nothing(texts: &Texts, query: &SearchQuery, reach: &SearchReach) -> Text {
+fn why_nothing(texts: &Texts, query: &SearchQuery, missing: &Missing) -> Text {
     let texts = &texts.workspace_events;
-    if query.text.is_empty() && reach.kept_since_ms.is_none() {
+    if query.text.is_empty() && missing.kept_since_ms().is_none() {
         texts.search_only
-    } else if query.has_filter() || reach.is_incomplete || !reach.gaps.is_empty() {
+    } else if query.has_filter() || missing.is_incomplete() {
         texts.not_found
     } else {
         texts.empty
     }
 }
 
-impl Reach {
-    pub fn of(service: &Service, texts: &Texts, searched: &SearchReach) -> Self {
-        let gaps = searched.gaps.iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect();
-        let mut reach = Self { notes: Vec::new(), gaps, is_incomplete: searched.is_incomplete, is_cut_short: false };
-        reach.add_log(service, texts, searched.kept_since_ms);
-        if let Some(stored) = &searched.stored {
-            reach.add_store(service, texts, stored);
+impl SearchNotes {
+    pub fn of(service: &Service, texts: &Texts, missing: &Missing) -> Self {
+        let own = &texts.workspace_events;
+        let gaps = missing.gaps().iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect();
+        let mut notes = Vec::new();
+        let mut is_cut_short = false;
+        if let Some(since_ms) = missing.kept_since_ms() {
+            let unwanted = if service.keeps_unrouted_events() { own.unwanted_kept } else { own.unwanted_not_kept };
+            notes.push((own.has_routed.to_owned(), Some(Timestamp(since_ms))));
+            notes.push((unwanted.to_owned(), None));
         }
-        reach
+        // The limits of the store's search matter only if no complete log has answered.
+        if missing.has(Cause::NotKept) && (missing.kept_since_ms().is_none() || missing.is_incomplete()) {
+            notes.push(((own.searched)(&duration(service.policy.limits.log_age)), None));
+            for limit in missing.limits() {
+                is_cut_short = true;
+                notes.push(match limit {
+                    Limit::Attempts { since_ms } => (own.complete_since.to_owned(), Some(Timestamp(since_ms))),
+                    Limit::Endpoints { searched, total, .. } => ((texts.search.searched)(searched, total), None),
+                    Limit::Contacts(events) => ((own.waiting_left)(events), None),
+                    Limit::Backlog(progress) => ((own.not_reached)(progress.left), None),
+                    Limit::Count | Limit::Format { .. } => continue,
+                });
+            }
+        }
+        Self { notes, gaps, is_incomplete: missing.has(Cause::Unreadable), is_cut_short }
     }
 
     /// Whether something may be missing from the result.
     pub fn is_in_doubt(&self) -> bool {
         self.is_incomplete || self.is_cut_short || !self.gaps.is_empty()
-    }
-
-    fn add_log(&mut self, service: &Service, texts: &Texts, kept_since_ms: Option<u64>) {
-        let texts = &texts.workspace_events;
-        let Some(since) = kept_since_ms.map(Timestamp) else { return };
-        let unwanted = if service.keeps_unrouted_events() { texts.unwanted_kept } else { texts.unwanted_not_kept };
-        self.notes.push((texts.has_routed.to_owned(), Some(since)));
-        self.notes.push((unwanted.to_owned(), None));
-    }
-
-    /// Adds how far a search of the store has looked.
-    fn add_store(&mut self, service: &Service, texts: &Texts, stored: &StoredEvents) {
-        let own = &texts.workspace_events;
-        self.is_cut_short = stored.complete_since_ms.is_some()
-            || stored.endpoints.is_some()
-            || stored.waiting_left > 0
-            || stored.unfinished.left > 0;
-        self.notes.push(((own.searched)(&duration(service.policy.limits.log_age)), None));
-        if let Some(since_ms) = stored.complete_since_ms {
-            self.notes.push((own.complete_since.to_owned(), Some(Timestamp(since_ms))));
-        }
-        if let Some((searched, total)) = stored.endpoints {
-            self.notes.push(((texts.search.searched)(searched, total), None));
-        }
-        let by_id_only = stored.waiting_left.saturating_sub(stored.unfinished.left);
-        if by_id_only > 0 {
-            self.notes.push(((own.waiting_left)(by_id_only), None));
-        }
-        if stored.unfinished.left > 0 {
-            self.notes.push(((own.not_reached)(stored.unfinished.left), None));
-        }
     }
 }
 
@@ -231,10 +224,10 @@ async fn rows(
     service: &Service,
     page: &Page,
     workspace: &WorkspaceId,
-    events: Vec<FoundEvent>,
+    events: Vec<LoggedEvent>,
 ) -> Result<Vec<Row>, Problem> {
     let texts = page.texts;
-    let mut ids: Vec<_> = events.iter().flat_map(|event| &event.deliveries).map(|(id, _)| id.clone()).collect();
+    let mut ids: Vec<_> = events.iter().flat_map(|event| &event.deliveries).map(|it| it.endpoint.clone()).collect();
     ids.sort();
     ids.dedup();
     let endpoints = service.endpoints_among(workspace, &ids).await?;
@@ -242,10 +235,10 @@ async fn rows(
         Some(endpoint) => WebhookName::of(&endpoint.config).text(),
         None => texts.workspace_events.deleted_webhook.to_owned(),
     };
-    let row = |event: FoundEvent| {
+    let row = |LoggedEvent { event, deliveries, has_more_deliveries, is_incomplete }| {
         let mut groups: Vec<((&str, Text), Vec<&EndpointId>)> = Vec::new();
-        for (endpoint, state) in &event.deliveries {
-            let badge = badge(texts, *state);
+        for Delivery { endpoint, state, .. } in &deliveries {
+            let badge = badge(texts, state.map(|(state, _)| state));
             match groups.iter_mut().find(|(known, _)| *known == badge) {
                 Some((_, endpoints)) => endpoints.push(endpoint),
                 None => groups.push((badge, vec![endpoint])),
@@ -263,8 +256,8 @@ async fn rows(
             path: format!("{}{}", page.base(), workspace_event::path(workspace, &event.id)),
             name: event_names::name(texts, &service.event_types, &event.event_type),
             at: Timestamp(event.at_ms),
-            has_more_deliveries: event.has_more_deliveries,
-            is_incomplete: event.is_incomplete,
+            has_more_deliveries,
+            is_incomplete,
             id: event.id,
         }
     };

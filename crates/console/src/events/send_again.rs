@@ -10,13 +10,13 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::post;
-use recadero_api::history::replays::{LeftOut, ReplayPlan};
 use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::ReplayFilter;
+use recadero_history::{Cause, Limit, ReplayPlan};
 use uuid::Uuid;
 
 use crate::access::form::FormData;
@@ -108,35 +108,35 @@ async fn replay(
         selection.move_to_arrivals(&service, &at).await?;
     }
     let mut filter = selection.to_filter(&service)?;
+    let history = service.history(&at.workspace);
     // Events that arrive or end after the count are not sent twice.
     let counted_until_ms = match form.get("counted_until").parse::<u64>() {
         Ok(until_ms) => until_ms,
-        Err(_) => service.end_of_history_ms(&at).await?,
+        Err(_) => history.end_ms(&endpoint).await?,
     };
     filter.until_ms = Some(filter.period().end.min(counted_until_ms));
     filter.ended_before_ms = Some(counted_until_ms);
     let plan = if selection.is_only_recent {
-        service.plan_from(&at, filter).await?
+        history.plan_from(&at.endpoint, &filter).await?
     } else {
-        service.plan_replay(&at, filter).await?
+        history.plan_replay(&endpoint, &filter).await?
     };
     if form.get("confirmed").is_empty() {
         // The confirmation selects what was counted, even if the archive returns or the format is raised meanwhile.
-        selection.is_only_recent |= matches!(plan.left_out, Some(LeftOut::Unreadable(_) | LeftOut::Uncounted));
+        selection.is_only_recent |=
+            plan.missing.is_interrupted() || plan.missing.has(Cause::NotSearched(Limit::Count)) && !plan.is_estimate();
         selection.excludes_discarded = plan.filter.exclude_discarded;
         let page = page.in_workspace(&service, &at.workspace).await?;
         return Ok(ask(page, &at, &endpoint, &selection, &plan, form.get("list")));
     }
     // Whoever has confirmed all events gets all or an error.
-    if let Some(LeftOut::Unreadable(problem)) = plan.left_out {
-        return Err(problem);
-    }
+    plan.missing.require_finished()?;
     // With the key, a form that is sent twice only starts one replay.
     let key = Uuid::parse_str(form.get("key")).unwrap_or_else(|_| Uuid::new_v4());
     let key = IdempotencyKey(Some(key.to_string()));
-    let replay = service.start_replay(&at.workspace, &at.endpoint, &key, plan.filter).await?;
+    let replay = service.start_replay(&at.workspace, &at.endpoint, &key, plan.filter.clone()).await?;
     let texts = &page.texts.replay;
-    let started = if plan.is_estimate { texts.started_uncounted.to_owned() } else { (texts.started)(replay.matched) };
+    let started = if plan.is_estimate() { texts.started_uncounted.to_owned() } else { (texts.started)(replay.matched) };
     let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
     Ok(flash.redirect(&page, &list_of(page.texts, &at, &replay.filter).0))
 }
@@ -172,7 +172,7 @@ fn ask(
         }
     }
     let warning = warning(texts, plan);
-    if plan.events == 0 && !plan.is_estimate {
+    if plan.events == 0 && !plan.is_estimate() {
         if selection.dropped == Some(true) {
             sentences.push(texts.replay.resent_left_out.to_owned());
         }
@@ -186,7 +186,7 @@ fn ask(
     fields.extend(plan.filter.ended_before_ms.map(|at_ms| ("counted_until", at_ms.to_string())));
     fields.extend([("key", Uuid::new_v4().to_string()), ("confirmed", "1".to_owned())]);
     let since_ms = selection.since_ms.or(plan.since_ms).unwrap_or(0).max(endpoint.config.created_ms);
-    let title = if plan.is_estimate { texts.replay.question_estimated } else { texts.replay.question };
+    let title = if plan.is_estimate() { texts.replay.question_estimated } else { texts.replay.question };
     let question = Question {
         title: title(plan.events),
         warning,
@@ -204,18 +204,18 @@ fn ask(
 /// Says why the count may be wrong, and which matching events may not be sent.
 fn warning(texts: &Texts, plan: &ReplayPlan) -> Option<String> {
     let mut sentences = Vec::new();
-    if plan.is_estimate {
-        sentences.push(texts.replay.estimated.to_owned());
+    if plan.missing.is_interrupted() {
+        sentences.push(texts.replay.only_recent.to_owned());
     }
-    match plan.left_out {
-        Some(LeftOut::Unreadable(_)) => sentences.push(texts.replay.only_recent.to_owned()),
-        Some(LeftOut::Uncounted) => sentences.push(texts.replay.older_uncounted.to_owned()),
-        Some(LeftOut::Older { events, until_ms }) => {
-            sentences.push((texts.replay.older_left_out)(events, &Timestamp(until_ms).text()));
-        }
-        None => {}
+    for limit in plan.missing.limits() {
+        sentences.push(match limit {
+            Limit::Format { events, until_ms } => (texts.replay.older_left_out)(events, &Timestamp(until_ms).text()),
+            _ if plan.is_estimate() => texts.replay.estimated.to_owned(),
+            _ => texts.replay.older_uncounted.to_owned(),
+        });
     }
-    if let Some((first, last)) = plan.gaps.first().zip(plan.gaps.last()) {
+    let gaps = plan.missing.gaps();
+    if let Some((first, last)) = gaps.first().zip(gaps.last()) {
         let since = Timestamp(first.since_ms).text();
         let until = Timestamp(last.until_ms).text();
         sentences.push(format!("{} {since} {} {until}.", texts.log.gap, texts.log.gap_until));

@@ -8,15 +8,16 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, stream};
-use recadero_api::history::event_search::{EventWithPayload, FoundEvent};
 use recadero_api::history::events::url_of;
 use recadero_api::request::path::WorkspaceEventPath;
 use recadero_api::{Problem, Service, audit};
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::settings::subscription::{includes, is_subscribed};
+use recadero_core::store::event_log::LoggedEvent;
 use recadero_core::store::history;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Endpoint;
+use recadero_history::{Answer, Cause};
 
 use super::attempt_summary::{AttemptSummary, path_segment};
 use super::contacts;
@@ -24,7 +25,7 @@ use super::event::event_state::{Wait, badge, detailed_badge};
 use super::event::exchange::Body;
 use super::event::not_found;
 use super::event::place::QueuePlaceView;
-use super::found::Reach;
+use super::found::SearchNotes;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names;
@@ -60,7 +61,7 @@ struct EventPage {
     others_shown: Option<String>,
     /// `None` if it is not stored, or the user may not read it.
     body: Option<Body>,
-    reach: Reach,
+    reach: SearchNotes,
 }
 
 /// The event at a webhook that got it.
@@ -95,19 +96,23 @@ async fn event(
     audit::describe_void();
     let page = page.in_workspace(&service, &workspace).await?;
     let texts = page.texts;
-    let EventWithPayload { mut event, mut payload, has_arrival_time, reach } =
-        service.find_event(&workspace, &id).await?.ok_or_else(|| not_found(&service))?;
-    let mut reach = Reach::of(&service, texts, &reach);
+    let Answer { mut rows, missing, .. } = service.history(&workspace).find_event(&id).await?;
+    let LoggedEvent { mut event, deliveries, .. } = rows.pop().ok_or_else(|| not_found(&service))?;
+    let mut deliveries = Vec::from_iter(deliveries.into_iter().map(|it| (it.endpoint, it.state.unzip().0)));
+    let mut payload = (!event.body.is_empty()).then(|| event.clone());
+    // Otherwise the event has the time of the oldest record that is kept.
+    let has_arrival_time = !missing.has(Cause::NotKept);
+    let mut reach = SearchNotes::of(&service, texts, &missing);
 
     let mut other_ids = service.endpoint_ids(&workspace).await?;
-    other_ids.retain(|id| !event.deliveries.iter().any(|(endpoint, _)| endpoint == id));
+    other_ids.retain(|id| !deliveries.iter().any(|(endpoint, _)| endpoint == id));
     let shown = |total: usize| (total > WEBHOOKS_MAX).then(|| (texts.workspace_events.shown)(WEBHOOKS_MAX, total));
-    let (shown, others_shown) = (shown(event.deliveries.len()), shown(other_ids.len()));
+    let (shown, others_shown) = (shown(deliveries.len()), shown(other_ids.len()));
     other_ids.truncate(WEBHOOKS_MAX);
     // Those at which something is wrong come first.
-    event.deliveries.sort_by_key(|(_, state)| matches!(state, None | Some(history::EventState::Delivered)));
-    event.deliveries.truncate(WEBHOOKS_MAX);
-    let ids: Vec<_> = event.deliveries.iter().map(|(id, _)| id.clone()).collect();
+    deliveries.sort_by_key(|(_, state)| matches!(state, None | Some(history::EventState::Delivered)));
+    deliveries.truncate(WEBHOOKS_MAX);
+    let ids: Vec<_> = deliveries.iter().map(|(id, _)| id.clone()).collect();
     let endpoints = service.endpoints_among(&workspace, &ids).await?;
 
     let read = async |(index, (id, state)): (usize, (EndpointId, Option<history::EventState>))| {
@@ -119,7 +124,7 @@ async fn event(
         };
         (recipient, is_read)
     };
-    let deliveries = stream::iter(event.deliveries.clone().into_iter().enumerate());
+    let deliveries = stream::iter(deliveries.into_iter().enumerate());
     let (mut recipients, are_read): (Vec<_>, Vec<bool>) = deliveries.map(read).buffered(CONCURRENT_READS).unzip().await;
     reach.is_incomplete |= are_read.contains(&false);
     payload = payload.or_else(|| recipients.iter_mut().find_map(|recipient| recipient.payload.take()));
@@ -193,7 +198,8 @@ impl Recipient {
         endpoint: &Endpoint,
         event: &EventId,
     ) -> Result<(), Problem> {
-        let Some(record) = service.event_record(workspace, &endpoint.id, event).await? else { return Ok(()) };
+        let mut answer = service.history(workspace).event(&endpoint.id, event).await?;
+        let Some(record) = answer.rows.pop() else { return Ok(()) };
         let texts = page.texts;
         let wait = Wait::of(endpoint, record.located.as_ref(), record.attempts.first());
         self.state = detailed_badge(texts, &record, wait.filter(|wait| *wait != Wait::Queued));
@@ -213,12 +219,15 @@ impl Recipient {
             last.add_retry(texts, wait);
         }
         self.payload = located.map(|located| located.event);
+        if self.payload.is_none() {
+            answer.missing.require_finished()?;
+        }
         Ok(())
     }
 }
 
 /// Why an endpoint has probably not got an event. Its settings at that time are not known.
-fn reason_without(texts: &Texts, endpoint: &Endpoint, event: &FoundEvent) -> Text {
+fn reason_without(texts: &Texts, endpoint: &Endpoint, event: &QueuedEvent) -> Text {
     let (texts, config) = (&texts.workspace_events, &endpoint.config);
     if config.created_ms > event.at_ms && !config.has_restored_id {
         texts.added_later

@@ -1,10 +1,10 @@
 //! The dropped and lost events on a webhook's first page, and the one button that resends them.
 
-use recadero_api::endpoints::lost::Lost;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::ReplayState;
+use recadero_history::Lost;
 
 use super::questions::endpoint_path;
 use super::state::State;

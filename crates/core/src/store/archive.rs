@@ -139,8 +139,8 @@ pub struct ArchivedAttempts {
     pub rows: Vec<Attempt>,
     /// The number of the last row that was examined, if older ones may follow.
     pub examined_until: Option<u64>,
-    /// The latest gap of the period, unless it is older than that row.
-    pub gap: Option<Gap>,
+    /// The gaps of the period that are not older than that row, in order.
+    pub gaps: Vec<Gap>,
     /// Whether a damaged file may have more.
     pub is_incomplete: bool,
 }

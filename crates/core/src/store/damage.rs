@@ -6,7 +6,7 @@
 //! - The log names each damaged part once a minute, and `recadero_store_passed_over_total` counts each time it is
 //!   skipped.
 //! - Gauges leave the part out, and `recadero_gauges_incomplete` is 1. The process stays ready.
-//! - The backlog limits still bound a damaged endpoint, and its borrowed memory is still evicted.
+//! - The backlog limits still bound a damaged endpoint, but it may keep the memory that it has borrowed.
 //! - While a dropped list is damaged, events that would enter it are lost.
 //! - Notices about a damaged endpoint can fail until the repair.
 //!
@@ -18,7 +18,9 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::{Result, StoreError};
+use super::records::Endpoint;
+use super::{Result, Store, StoreError};
+use crate::ids::{EndpointId, WorkspaceId};
 pub use crate::observe::store_status::StorePart;
 use crate::observe::telemetry::{Telemetry, TelemetryEvent};
 
@@ -88,6 +90,32 @@ impl Omissions {
             Ok(_) | Err(StoreError::Refused(_)) => Ok(self.unless_failed(result, part)),
             Err(error) => Err(error),
         }
+    }
+
+    /// Reads endpoints of a workspace. If the store refuses that, each is read by itself.
+    #[doc(hidden)]
+    pub async fn endpoints_among(
+        &self,
+        store: &dyn Store,
+        workspace: &WorkspaceId,
+        ids: &[EndpointId],
+    ) -> Vec<Endpoint> {
+        let result = store.endpoints_among(workspace, ids).await;
+        if !matches!(result, Err(StoreError::Refused(_))) {
+            return self.unless_failed(result, || StorePart::Workspace(workspace.clone())).unwrap_or_default();
+        }
+        let mut endpoints = Vec::new();
+        for id in ids {
+            let part = || StorePart::Endpoint(workspace.clone(), id.clone());
+            match self.unless_damaged(store.endpoint(workspace, id).await, part) {
+                Ok(endpoint) => endpoints.extend(endpoint.flatten()),
+                Err(error) => {
+                    self.add(&StorePart::Workspace(workspace.clone()), &error);
+                    break;
+                }
+            }
+        }
+        endpoints
     }
 
     /// Whether anything was passed over.

@@ -56,15 +56,6 @@ pub const ERASURES_REFUSED_MS_MAX: u64 = 60 * 60 * 1000;
 /// A replay adds no events while more than this many wait.
 pub const REPLAY_BACKLOG_MAX: u64 = 1_000;
 
-/// Whether the archive may lack records of a workspace from this time on, because it began later or has a gap. It asks only
-/// the store, so it works while the archive's storage is unavailable. If the store cannot tell, the answer is yes.
-pub async fn archive_may_lack(store: &dyn super::Store, workspace: &WorkspaceId, since_ms: u64) -> bool {
-    let Some((journal, partition)) = store.journal().zip(store.workspace_partition(workspace)) else { return true };
-    let Some(Ok(status)) = journal.journal_status(&[partition]).await.pop() else { return true };
-    journal.archive_since_ms().is_none_or(|began_ms| began_ms > since_ms)
-        || status.last_gap_for(workspace).is_some_and(|gap| gap.until_ms >= since_ms)
-}
-
 /// Keeps the journals.
 #[async_trait]
 pub trait JournalStore: Send + Sync {

@@ -13,7 +13,6 @@ use recadero_core::ids::EndpointId;
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::ephemeral::EphemeralKey;
-use recadero_core::store::journal::archive_may_lack;
 use recadero_core::store::records::{Attempt, Endpoint, QuotaUse, Workspace};
 use recadero_core::store::{Result, Store};
 use recadero_texts::Occasion;
@@ -79,10 +78,9 @@ impl Lost {
         {
             let is_current = loss.is_of_last_outage(endpoint.enable_epoch) && loss.is_recent(notice.at_ms);
             if is_current || notice.at_ms <= loss.last_ms {
-                let began_ms = store.journal().and_then(|journal| journal.archive_since_ms());
-                let is_archived = loss.may_be_archived(began_ms, facts.archived_for(policy), notice.at_ms);
-                let since_ms = loss.received_since_ms(endpoint.config.created_ms);
-                let is_archive_incomplete = is_archived && archive_may_lack(store, &notice.workspace, since_ms).await;
+                let recadero_history::Lost { is_archived, is_archive_incomplete, .. } =
+                    recadero_history::Lost::read(store, policy, &notice.workspace, endpoint, loss, notice.at_ms)
+                        .await?;
                 return Ok(Self { events: loss.events, copies: loss.copies, is_archived, is_archive_incomplete });
             }
         }

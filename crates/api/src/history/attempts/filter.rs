@@ -1,12 +1,11 @@
-//! Selects rows of an endpoint's log.
+//! Reads the filter of an endpoint's log from a request.
 
 use recadero_core::attempts::attempt::FailureReason;
-use recadero_core::attempts::batch::BatchId;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::ContactHash;
 use recadero_core::settings::subscription::SkipReason;
-use recadero_core::store::archive::AttemptIndex;
-use recadero_core::store::records::{Attempt, Config};
+use recadero_core::store::records::Config;
+use recadero_history::{Filter, StatusFilter};
 
 use crate::request::page::Params;
 use crate::request::time;
@@ -15,118 +14,32 @@ use crate::{Code, Problem};
 /// The outcomes that attempts can be filtered by.
 pub const OUTCOMES: [&str; 3] = ["delivered", "failed", "skipped"];
 
-/// The parameters that [`Filter::from_params`] reads.
+/// The parameters that `read_filter` reads.
 pub const FILTER_PARAMS: [&str; 9] =
     ["outcome", "status", "reason", "event_type", "event_id", "contact_id", "since", "until", "batch"];
 
-/// Selects rows of the log. A field that is `None` matches all rows.
-#[derive(Clone, Copy, Default)]
-pub struct Filter<'a> {
-    /// `delivered`, `failed` or `skipped`.
-    pub outcome: Option<&'a str>,
-    /// The HTTP status of the response.
-    pub status: Option<StatusFilter>,
-    /// Why the attempt failed or the event was skipped.
-    pub reason: Option<&'a str>,
-    pub event_type: Option<&'a str>,
-    pub event_id: Option<&'a str>,
-    /// The id of a batch.
-    pub batch: Option<&'a str>,
-    /// The hash of a contact, as the endpoint's log has it.
-    pub contact: Option<ContactHash>,
-    /// Attempts that ended at or after this time, in Unix milliseconds.
-    pub since_ms: Option<u64>,
-    /// Attempts that ended before this time, in Unix milliseconds.
-    pub until_ms: Option<u64>,
-}
-
-/// A status code, or a class of them such as `5xx`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum StatusFilter {
-    /// A single status.
-    Code(u16),
-    /// The first digit of a class.
-    Class(u16),
-}
-
-impl StatusFilter {
-    /// Parses `404` or `4xx`.
-    pub fn parse(text: &str) -> Option<Self> {
-        let class = text.strip_suffix("xx").or(text.strip_suffix("XX")).filter(|class| class.len() == 1);
-        let (digits, filter): (_, fn(u16) -> Self) = match class {
-            Some(class) => (class, Self::Class),
-            None => (text, Self::Code),
-        };
-        let is_known = |number: &u16| matches!(filter(*number), Self::Class(1..=5) | Self::Code(100..=599));
-        let digits = Some(digits).filter(|digits| digits.bytes().all(|digit| digit.is_ascii_digit()));
-        digits?.parse().ok().filter(is_known).map(filter)
-    }
-
-    fn matches(self, status: u16) -> bool {
-        match self {
-            Self::Code(code) => status == code,
-            Self::Class(class) => status / 100 == class,
-        }
-    }
-}
-
-impl<'a> Filter<'a> {
-    /// Reads the filter from the parameters of a request. `config` is that of the endpoint.
-    pub fn from_params(params: &'a Params, types: &'a EventTypes, config: &Config) -> Result<Self, Problem> {
-        let invalid = |name, sentence| Problem::with_field(Code::InvalidQuery, name, sentence);
-        let outcome = params.one_of("outcome", OUTCOMES, |outcome| outcome);
-        let outcome = outcome.map_err(|_| invalid("outcome", "must be delivered, failed or skipped"))?;
-        let status = params.get("status").map(|status| {
-            StatusFilter::parse(status)
-                .ok_or_else(|| invalid("status", "must be a status such as 404, or a class such as 4xx"))
-        });
-        let reasons =
-            FailureReason::ALL.iter().map(|it| it.as_str()).chain(SkipReason::ALL.iter().map(|it| it.as_str()));
-        let (since_ms, until_ms) = time_span(params)?;
-        Ok(Self {
-            outcome,
-            status: status.transpose()?,
-            reason: params.one_of("reason", reasons, |reason| reason)?,
-            event_type: params.event_type(types),
-            event_id: params.get("event_id"),
-            batch: params.get("batch"),
-            contact: params.get("contact_id").map(|contact| ContactHash::of(contact).keyed(config.contact_key)),
-            since_ms,
-            until_ms,
-        })
-    }
-
-    pub(crate) fn matches_all(&self) -> bool {
-        let Self { outcome, status, reason, event_type, event_id, batch, contact, since_ms, until_ms } = self;
-        [outcome, reason, event_type, event_id, batch].iter().all(|field| field.is_none())
-            && (status.is_none() && contact.is_none() && since_ms.is_none() && until_ms.is_none())
-    }
-
-    /// An index of the archive that has all rows which the filter selects.
-    pub(crate) fn index(&self) -> Option<AttemptIndex> {
-        if let Some(contact) = self.contact {
-            return Some(AttemptIndex::Contact(contact));
-        }
-        let is_unusual = self.outcome.is_some_and(|outcome| outcome != "delivered")
-            || self.reason.is_some()
-            || !matches!(self.status, None | Some(StatusFilter::Class(2) | StatusFilter::Code(200..300)));
-        is_unusual.then_some(AttemptIndex::Unusual)
-    }
-
-    /// Whether the filter selects a row.
-    pub fn matches(&self, attempt: &Attempt) -> bool {
-        let is = |wanted: Option<&str>, value: &str| wanted.is_none_or(|wanted| wanted == value);
-        let row = &attempt.row;
-        is(self.outcome, row.outcome.as_str())
-            && self.status.is_none_or(|wanted| row.status.is_some_and(|status| wanted.matches(status)))
-            && is(self.reason, row.outcome.reason().unwrap_or_default())
-            && is(self.event_type, row.event_type.as_str())
-            && is(self.event_id, row.event_id.as_str())
-            && self.batch.is_none_or(|id| row.batch.is_some_and(|batch| BatchId::parse(id) == Some(batch.id)))
-            && self.contact.is_none_or(|contact| row.contact == Some(contact))
-            && self.since_ms.is_none_or(|since_ms| attempt.at_ms >= since_ms)
-            && self.until_ms.is_none_or(|until_ms| attempt.at_ms < until_ms)
-    }
+/// Reads the filter from the parameters of a request. `config` is that of the endpoint.
+pub fn read_filter<'a>(params: &'a Params, types: &'a EventTypes, config: &Config) -> Result<Filter<'a>, Problem> {
+    let invalid = |name, sentence| Problem::with_field(Code::InvalidQuery, name, sentence);
+    let outcome = params.one_of("outcome", OUTCOMES, |outcome| outcome);
+    let outcome = outcome.map_err(|_| invalid("outcome", "must be delivered, failed or skipped"))?;
+    let status = params.get("status").map(|status| {
+        StatusFilter::parse(status)
+            .ok_or_else(|| invalid("status", "must be a status such as 404, or a class such as 4xx"))
+    });
+    let reasons = FailureReason::ALL.iter().map(|it| it.as_str()).chain(SkipReason::ALL.iter().map(|it| it.as_str()));
+    let (since_ms, until_ms) = time_span(params)?;
+    Ok(Filter {
+        outcome,
+        status: status.transpose()?,
+        reason: params.one_of("reason", reasons, |reason| reason)?,
+        event_type: params.event_type(types),
+        event_id: params.get("event_id"),
+        batch: params.get("batch"),
+        contact: params.get("contact_id").map(|contact| ContactHash::of(contact).keyed(config.contact_key)),
+        since_ms,
+        until_ms,
+    })
 }
 
 /// Reads `since` and `until`, in Unix milliseconds.
@@ -137,18 +50,4 @@ pub fn time_span(params: &Params) -> Result<(Option<u64>, Option<u64>), Problem>
         params.get(name).map(parse).transpose()
     };
     Ok((time("since")?, time("until")?))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_status_is_a_code_or_a_class() {
-        assert_eq!(StatusFilter::parse("404"), Some(StatusFilter::Code(404)));
-        assert_eq!(StatusFilter::parse("5xx"), Some(StatusFilter::Class(5)));
-        for invalid in ["", "xx", "6xx", "0xx", "40x", "99", "600", "+404"] {
-            assert_eq!(StatusFilter::parse(invalid), None, "{invalid}");
-        }
-    }
 }

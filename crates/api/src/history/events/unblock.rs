@@ -76,7 +76,7 @@ impl Service {
         let retrying = self.store.retrying(&at.workspace, &at.endpoint, PAGE_ROWS_MAX).await?;
         let mut lane =
             retrying.iter().find(|retrying| retrying.event == at.event).map(|retrying| retrying.lane.clone());
-        let located = self.locate_event(&at.workspace, &at.endpoint, &at.event).await?;
+        let located = self.history(&at.workspace).locate(&at.endpoint, &at.event).await?;
         let place = located.and_then(|located| located.place);
         if lane.is_none() && (how == Unblock::Retry || holds_events(&endpoint)) {
             lane = place.as_ref().map(|place| place.lane.clone());

@@ -51,7 +51,8 @@ pub async fn find(
         let mut records = None;
         if matches!(latest.row.outcome, Outcome::Failed(_)) {
             let attempts = vec![latest.clone()];
-            records = Some(service.records_with(&at.workspace, &endpoint, &at.event, attempts, Some(u64::MAX)).await?);
+            let history = service.history(&at.workspace);
+            records = Some(history.records_with(&endpoint, &at.event, attempts, Some(u64::MAX)).await?);
         }
         Ok(Some((endpoint, (latest, records))))
     };

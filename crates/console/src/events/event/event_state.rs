@@ -1,10 +1,10 @@
 //! The words for the state of an event at an endpoint. The service decides that state; a waiting event also says why it waits.
 
-use recadero_api::history::event_record::EventRecord;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::store::history::EventState;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::records::{Attempt, Consequence, Endpoint};
+use recadero_history::EventRecord;
 
 use crate::texts::{Text, Texts};
 

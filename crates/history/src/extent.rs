@@ -1,0 +1,136 @@
+//! What each source has and lacks, whatever the question. Times are in Unix milliseconds.
+
+use std::time::Duration;
+
+use futures_util::future::join;
+use recadero_core::clock::millis;
+use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::settings::policy::Policy;
+use recadero_core::store::history::LogReach;
+use recadero_core::store::journal::Gap;
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::{Result, Store, StoreError};
+use tokio::time::timeout;
+
+use crate::answer::ALL_TIME;
+use crate::reader::{Archived, Stored};
+use crate::{Cause, Missing, Reader};
+
+/// How long the reach of a log waits for the storage. The rows that come with it may all be from the store.
+const REACH_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// What the archive keeps of a workspace. The store knows this, even while the archive's storage is unavailable.
+#[derive(Clone, Copy)]
+pub struct Extent {
+    pub since_ms: u64,
+    /// Later records still wait in the journal, where reads find them too.
+    pub until_ms: u64,
+    /// The latest gap since `since_ms`.
+    pub gap: Option<Gap>,
+    pub kept_for: Duration,
+    /// The time of the store's clock, which dates the records.
+    pub now_ms: u64,
+    pub(crate) has_payloads: bool,
+    /// When the store has last lost writes that the archive can still have.
+    set_back_ms: Option<u64>,
+}
+
+impl Extent {
+    pub(crate) async fn read(store: &dyn Store, policy: &Policy, id: &WorkspaceId, of: Partition) -> Result<Self> {
+        let is_off = || StoreError::Unavailable("the archive is off".to_owned());
+        let journal = store.journal().ok_or_else(is_off)?;
+        let (mut statuses, workspace) = join(journal.journal_status(&[of]), store.workspace(id)).await;
+        let status = statuses.pop().ok_or_else(is_off)??;
+        let retention = workspace?.unwrap_or_default().retention;
+        let kept_for = retention.log_age(policy.archive.unwrap_or_default().retention);
+        let retained_ms = status.now_ms.saturating_sub(millis(kept_for));
+        let since_ms = journal.archive_since_ms().unwrap_or(status.now_ms).max(retained_ms).max(status.expired_ms + 1);
+        let extent = Self {
+            since_ms,
+            until_ms: status.archived_until_ms().max(since_ms),
+            gap: None,
+            kept_for,
+            now_ms: status.now_ms,
+            has_payloads: !retention.deletes_payloads,
+            set_back_ms: (status.set_back_ms > retained_ms).then_some(status.set_back_ms),
+        };
+        Ok(extent.with_gap(status.last_gap_for(id)))
+    }
+
+    /// The archive has all records from this time on.
+    pub(crate) fn complete_since_ms(&self) -> u64 {
+        self.gap.map_or(self.since_ms, |gap| gap.until_ms + 1)
+    }
+
+    fn with_gap(self, gap: Option<Gap>) -> Self {
+        let later = gap.filter(|gap| gap.until_ms >= self.gap.map_or(self.since_ms, |known| known.until_ms));
+        Self { gap: later.map(|gap| Gap { since_ms: gap.since_ms.max(self.since_ms), ..gap }).or(self.gap), ..self }
+    }
+}
+
+impl Reader<'_> {
+    /// `None` without an archive.
+    pub async fn extent(&self) -> Result<Option<Extent>> {
+        let Some(archive) = self.parts.archive else { return Ok(None) };
+        Archived(self, archive).extent().await.map(Some)
+    }
+
+    /// How far back an endpoint's log reaches, and the archive's part in that.
+    pub async fn reach(&self, endpoint: &Endpoint) -> Result<(LogReach, Option<Extent>)> {
+        let mut log = self.parts.store.log_reach(self.workspace, &endpoint.id).await?;
+        let Some((archive, mut extent)) = self.parts.archive.zip(self.extent().await?) else { return Ok((log, None)) };
+        let mut archived = Missing::default();
+        match timeout(REACH_TIME_MAX, archive.last_hole(self.workspace)).await {
+            Ok(Ok(hole)) => extent = extent.with_gap(hole),
+            _ => archived.add(0..extent.until_ms, Cause::Unreadable),
+        }
+        let created_ms = start_of_log_ms(endpoint);
+        let is_young = created_ms + millis(self.parts.policy.limits.log_age) > self.parts.now_ms;
+        let never_had_rows = log == LogReach::default() && is_young && extent.set_back_ms.is_none();
+        if !never_had_rows {
+            archived.add(0..extent.complete_since_ms().max(created_ms), Cause::NotKept);
+            let stored = Missing::of(log.complete_since_ms.map_or(ALL_TIME, |since_ms| 0..since_ms), Cause::NotKept);
+            log.complete_since_ms = stored.in_both(archived).until_ms().map(|until_ms| until_ms + 1);
+            log.oldest_ms = log.oldest_ms.into_iter().chain([extent.since_ms.max(created_ms)]).min();
+        }
+        Ok((log, Some(extent)))
+    }
+}
+
+impl Stored<'_> {
+    /// Up to when the store may have lost rows without a break in their numbers.
+    pub(crate) async fn set_back_ms(&self) -> Option<u64> {
+        self.0.extent().await.map_or(Some(self.0.parts.now_ms), |extent| extent?.set_back_ms)
+    }
+
+    /// What the store lacks if its log has a break at this time. Even without one, the archive can know an earlier past.
+    pub(crate) async fn missing_until(&self, break_ms: Option<u64>) -> Missing {
+        Missing::of(0..break_ms.max(self.set_back_ms().await).unwrap_or(0) + 1, Cause::NotKept)
+    }
+}
+
+impl Archived<'_> {
+    pub(crate) async fn extent(&self) -> Result<Extent> {
+        let Self(Reader { parts, workspace, extent, .. }, archive) = self;
+        let partition = Partition::of(workspace, archive.partition_count());
+        extent.get_or_try_init(|| Extent::read(parts.store, parts.policy, workspace, partition)).await.copied()
+    }
+
+    /// What has expired of the records from this time on.
+    pub(crate) async fn expired_since(&self, since_ms: u64) -> Result<Missing> {
+        Ok(Missing::of(since_ms..self.extent().await?.since_ms, Cause::Expired))
+    }
+
+    /// Adds the gaps from this time on. A failure does not cost the rows that were read already.
+    pub(crate) async fn add_gaps_since(&self, since_ms: u64, missing: &mut Missing) {
+        match self.1.gaps(self.0.workspace, since_ms..ALL_TIME.end).await {
+            Ok(gaps) => missing.add_gaps(gaps, Cause::Gap),
+            Err(error) => *missing = Missing::after_failure(error),
+        }
+    }
+}
+
+/// No row of an endpoint is older than this.
+pub(crate) fn start_of_log_ms(endpoint: &Endpoint) -> u64 {
+    if endpoint.config.has_restored_id { 0 } else { endpoint.config.created_ms }
+}

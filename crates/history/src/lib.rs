@@ -1,0 +1,57 @@
+//! Answers every question about the past of a workspace's events. The API, the console and e-mails only translate.
+//!
+//! ```text
+//!               ┌─▶ the store:   recent records, up to its limits ─┐
+//!  a question ──┤                                                  ├─ merge ─▶ an answer
+//!               └─▶ the archive: all records, apart from gaps ─────┘
+//! ```
+//!
+//! - An [`Answer`] has rows, the periods that may be [`Missing`], and where the reading stopped. Each period has a [`Cause`].
+//!   Whatever is said about completeness is derived from these periods.
+//! - The store and the archive are sources with one interface. A [`Reader`] asks those that the installation has, the cheaper
+//!   one first. If a source covers a question alone, the other is not read.
+//! - The merge takes the union of the rows. A period is missing only if every source lacks it.
+//! - An archive that cannot be read lacks everything. The answer then has what the store has. If that is nothing, it is an
+//!   error, so that nobody takes it for the truth.
+//! - Sources only collect facts. [`decide`](recadero_core::store::event_state::decide) turns them into an event's state.
+//!
+//! Each question has a module, with what both sources do for it:
+//!
+//! | question | asked first | which covers it alone if |
+//! |---|---|---|
+//! | [`Reader::attempts`] | store | it has an unfiltered page of consecutive, whole rows |
+//! | [`Reader::sequence`] | store | it has every number of the page |
+//! | [`Reader::event`] | archive | it has the payload, the state, and all records since the event arrived |
+//! | [`Reader::search`] | archive | it finds an event, or has more to search |
+//! | [`Reader::plan_replay`] | store | never |
+//!
+//! [`Reader::reach`] and [`Lost`] need no rows, and only the archive has a [log of all events](Reader::events).
+
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+#![allow(missing_docs, reason = "this crate is no part of the library, and most fields' names say it")]
+
+mod answer;
+mod attempts;
+mod event;
+mod event_log;
+mod extent;
+mod filter;
+mod lookup;
+mod lost;
+mod reader;
+mod records;
+mod replay;
+mod search;
+mod sequence;
+mod stored;
+
+pub use self::answer::{Answer, Cause, Error, Limit, Missing};
+pub use self::event::EventRecord;
+pub use self::event_log::Events;
+pub use self::extent::Extent;
+pub use self::filter::{DroppedFilter, Filter, StatusFilter};
+pub use self::lookup::FRONT;
+pub use self::lost::Lost;
+pub use self::reader::{Parts, Reader};
+pub use self::records::Records;
+pub use self::replay::{FurtherBack, ReplayPlan};

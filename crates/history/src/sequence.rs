@@ -1,0 +1,80 @@
+//! What became of an endpoint's events, by their sequence numbers.
+
+use std::collections::BTreeSet;
+
+use async_trait::async_trait;
+use recadero_core::store;
+use recadero_core::store::event_state::per_number;
+use recadero_core::store::history::{History, PastEvent};
+use recadero_core::store::records::Endpoint;
+
+use crate::extent::start_of_log_ms;
+use crate::reader::{Archived, Kind, Question, Source, Stored};
+use crate::{Answer, Cause, Error, Reader};
+
+impl Reader<'_> {
+    /// Returns the events with the `limit` numbers above `after`, of any age.
+    pub async fn sequence(&self, endpoint: &Endpoint, after: u64, limit: usize) -> Result<Answer<PastEvent>, Error> {
+        let mut page = self.ask(&Sequence { endpoint, after, limit }).await?;
+        let last_seq = page.rows.last().map_or(after, |last| last.seq);
+        if page.missing.has(Cause::Gap) && last_seq - after == page.rows.len() as u64 {
+            // A gap may have had the next number, unless the store still has this one and says that it is the highest.
+            let last = self.parts.store.history(self.workspace, &endpoint.id, last_seq.saturating_sub(1), 1).await?;
+            if last.next.is_none() && last.events.iter().any(|event| event.seq == last_seq) {
+                page.missing.remove(Cause::Gap);
+            }
+        }
+        page.unless_empty_by_failure()
+    }
+}
+
+struct Sequence<'q> {
+    endpoint: &'q Endpoint,
+    after: u64,
+    limit: usize,
+}
+
+impl Question for Sequence<'_> {
+    type Row = PastEvent;
+    type Cursor = u64;
+    const ORDER: [Kind; 2] = [Kind::Store, Kind::Archive];
+
+    fn unite(rows: Vec<PastEvent>) -> Vec<PastEvent> {
+        per_number(rows)
+    }
+
+    fn nearer(one: u64, other: u64) -> u64 {
+        one.min(other)
+    }
+}
+
+#[async_trait]
+impl<'q> Source<Sequence<'q>> for Stored<'_> {
+    async fn read(&self, question: &Sequence<'q>, _: &Answer<PastEvent>) -> store::Result<Answer<PastEvent>> {
+        let Sequence { endpoint, after, limit } = *question;
+        let History { events, next } = self.0.parts.store.history(self.0.workspace, &endpoint.id, after, limit).await?;
+        let mut page = Answer { covers_alone: events.len() >= limit, rows: events, next, ..Answer::default() };
+        // A number that is absent can be of any time, because lanes end their events in any order.
+        page.missing.add_if(!page.covers_alone, Cause::NotKept);
+        Ok(page)
+    }
+}
+
+#[async_trait]
+impl<'q> Source<Sequence<'q>> for Archived<'_> {
+    async fn read(&self, question: &Sequence<'q>, known: &Answer<PastEvent>) -> store::Result<Answer<PastEvent>> {
+        let Sequence { endpoint, after, limit } = *question;
+        let (events, is_damaged) = self.1.history(self.0.workspace, &endpoint.id, after, limit + 1).await?;
+        let last_seq = events.last().map_or(0, |last| last.seq);
+        let History { events, next } = History::part(events, after, limit, last_seq);
+        let numbers: BTreeSet<_> = events.iter().chain(&known.rows).map(|event| event.seq).collect();
+        let mut page = Answer { rows: events, next, ..Answer::default() };
+        if numbers.len() < limit && !is_damaged {
+            let created_ms = start_of_log_ms(endpoint);
+            page.missing = self.expired_since(created_ms).await?;
+            self.add_gaps_since(page.missing.kept_since_ms().unwrap_or(created_ms), &mut page.missing).await;
+        }
+        page.missing.add_if(is_damaged, Cause::Unreadable);
+        Ok(page)
+    }
+}
