@@ -403,7 +403,7 @@ impl Service {
                     signed_ms: START_MS,
                     signed_by: lease.config.secrets.signed_by(START_MS),
                     batch: None,
-                    resend: false,
+                    resend: lease.event.resend,
                     config_version: 1,
                     kept_whole: false,
                     applied: None,

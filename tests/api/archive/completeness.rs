@@ -4,13 +4,18 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::clock::millis;
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::settings::policy::Limits;
 use serde_json::{Value, json};
 
 use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, ids, names};
 use super::following::Follower;
+use crate::console::Browser;
 use crate::service::{PARTITIONS, StoreKind};
 
 promises! {
+    lost_events_that_are_older_than_the_retention_are_not_called_archived,
+    without_the_storage_an_event_has_the_attempts_of_the_store,
+    a_gap_that_the_store_covers_is_not_missing_but_an_earlier_one_is,
     a_process_with_an_outdated_copy_keeps_the_cursor_and_shows_nothing_that_was_erased,
     records_in_the_store_are_served_without_the_storage_after_an_erasure_and_a_neighbour_s_cut,
     a_neighbour_s_large_events_leave_a_workspace_s_log_whole,
@@ -364,4 +369,53 @@ async fn attempts_are_incomplete_only_for_a_gap_that_their_reach_shows() {
     redis::cmd("HSET").arg("t:meta").arg("archive_since_ms").arg(millis(it.api.clock.unix())).exec(&mut redis).unwrap();
     it.store.heartbeat(None).await.unwrap();
     assert_eq!(says().await, (false, false));
+}
+
+async fn lost_events_that_are_older_than_the_retention_are_not_called_archived(kind: StoreKind) {
+    let limits = Limits { backlog_events: 1, backlog_age: 60 * DAY, dropped_events: 0, ..Limits::default() };
+    let it = Archived::with_limits(kind, limits).await;
+    let endpoint = it.endpoint().await;
+    it.post(&format!("{endpoint}/disable"), "").await;
+    it.append(&endpoint, "first").await;
+    for (events, is_incomplete) in [(1, false), (2, true)] {
+        it.after(22 * DAY).await.append(&endpoint, &format!("later-{events}")).await;
+        let lost = it.get(&endpoint).await.body["lost"].take();
+        let said = json!([lost["events"], lost["archived"], lost["archive_incomplete"]]);
+        assert_eq!(said, json!([events, true, is_incomplete]));
+        let page = Browser::of(&it, "acme", false).await.get(&endpoint.replace("/v1", "/console")).await.text;
+        assert_eq!(page.contains("The history is incomplete"), is_incomplete, "{page}");
+    }
+}
+
+async fn without_the_storage_an_event_has_the_attempts_of_the_store(kind: StoreKind) {
+    // The store keeps only the last two payloads.
+    let (mut it, endpoint) = with_four_files(kind).await;
+    it.restart().await;
+    it.set_away(true);
+    let path = format!("{endpoint}/events/h1-0");
+    let event = it.get(&path).await.body;
+    let said = json!([event["state"], event["attempts"][0]["status"], event["payload"], event["incomplete"]]);
+    assert_eq!(said, json!(["delivered", 200, null, true]), "{event}");
+
+    // Nothing says that the payload is gone.
+    assert_eq!(it.post(&format!("{path}/resend"), "").await.status, 503);
+    let mut browser = Browser::of(&it, "acme", false).await;
+    let path = path.replace("/v1", "/console");
+    let page = browser.get(&path).await.text;
+    assert!(page.contains("may be missing") && !page.contains("no longer stored"), "{page}");
+    assert_eq!(browser.get(&format!("{path}/body")).await.status, 503);
+}
+
+async fn a_gap_that_the_store_covers_is_not_missing_but_an_earlier_one_is(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    for (name, pause) in [("old", 8 * DAY), ("new", HOUR)] {
+        it.deliver_new(&endpoint, names(name, 0..1)).await;
+        it.after(HOUR).await.deliver_new(&endpoint, names(name, 1..2)).await;
+        it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+        it.after(pause).await;
+    }
+    let failed = format!("{endpoint}/attempts?outcome=failed");
+    assert_eq!(it.get(&failed).await.body["incomplete"], true);
+    assert_eq!(it.get(&format!("{failed}&since=2026-01-02")).await.body["incomplete"], Value::Null);
 }

@@ -16,6 +16,7 @@ use crate::console::Browser;
 use crate::service::{StoreKind, lane};
 
 promises! {
+    a_drop_before_a_gap_has_the_state_that_the_store_knows_in_every_list,
     recovered_events_are_delivered_in_lists_and_no_replay_of_dropped_ones_sends_them,
     a_restored_event_waits_again,
     a_drop_before_a_gap_is_unknown_and_can_still_be_replayed,
@@ -117,6 +118,25 @@ async fn a_restored_event_waits_again(kind: StoreKind) {
     assert_eq!(count(&it, &endpoint, of_dropped(true)).await, 0);
     it.deliver(&endpoint).await;
     assert_eq!(state(it.after(8 * DAY).await, &endpoint, "e").await, "delivered");
+}
+
+async fn a_drop_before_a_gap_has_the_state_that_the_store_knows_in_every_list(kind: StoreKind) {
+    let it = Archived::with_limits(kind, Limits { dropped_events: 3, ..Limits::default() }).await;
+    let endpoint = it.endpoint().await;
+    let events = [("lost", "dropped"), ("listed", "dropped"), ("recovered", "delivered"), ("resent", "waiting")];
+    for (id, _) in events {
+        it.drop_event(&endpoint, id).await;
+    }
+    resend(it.after(HOUR).await, &endpoint, "recovered").await;
+    it.deliver(&endpoint).await;
+    resend(&it, &endpoint, "resent").await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.after(HOUR).await;
+    for (id, expected) in events {
+        assert_eq!(state(&it, &endpoint, id).await, expected, "{id}");
+    }
+    discard(&it, &endpoint).await;
+    assert_eq!(state(&it, &endpoint, "resent").await, "dropped");
 }
 
 async fn a_drop_before_a_gap_is_unknown_and_can_still_be_replayed(kind: StoreKind) {
