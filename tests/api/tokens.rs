@@ -248,3 +248,19 @@ async fn invalid_requests_for_tokens_are_refused(kind: StoreKind) {
         assert_eq!(service.post("/v1/workspaces/acme/tokens", body).await.status, 201, "{body}");
     }
 }
+
+#[tokio::test]
+async fn whoever_creates_a_token_that_writes_and_reads_no_payloads_is_warned_that_it_gets_them() {
+    let service = Service::start(StoreKind::Memory).await;
+    for path in ["/v1/workspaces/acme/tokens", "/v1/staff-tokens"] {
+        for (scopes, is_warned) in [
+            (json!(["endpoints:write"]), true),
+            (json!(["endpoints:write", "payloads:read"]), false),
+            (json!(["endpoints:read"]), false),
+        ] {
+            let created = service.post(path, &json!({"name": "Ana", "scopes": scopes}).to_string()).await;
+            let has_warning = created.body["warnings"][0].as_str().is_some_and(|text| text.contains("past ones"));
+            assert_eq!((created.status, has_warning), (201, is_warned), "{created:?}");
+        }
+    }
+}

@@ -45,6 +45,13 @@ impl Scopes {
         NAMES.into_iter().filter(move |(_, scope)| is_named(*scope)).map(|(name, _)| name)
     }
 
+    /// What whoever creates a token with these scopes may not expect.
+    pub(crate) fn warnings(self) -> Vec<&'static str> {
+        let warning = "endpoints:write gives access to payloads even without payloads:read: its holder can add an endpoint \
+                       or change a URL, and have new events and all past ones that are kept sent there";
+        if self.writes() && !self.include(Self::PAYLOADS_READ) { vec![warning] } else { Vec::new() }
+    }
+
     fn writes(self) -> bool {
         self.include(Self::ENDPOINTS_WRITE)
     }

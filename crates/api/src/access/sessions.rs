@@ -77,6 +77,10 @@ pub struct CreatedToken {
     /// the scope `endpoints:read`. A `HEAD` request does not use the link up.
     #[schema(format = "uri-reference", required = true)]
     console_url: Option<String>,
+    /// Texts for people about access that the scopes do not suggest. Absent if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    warnings: Vec<&'static str>,
 }
 
 /// Create a workspace token
@@ -197,7 +201,12 @@ impl Service {
             }
             false => None,
         };
-        Ok(CreatedToken { token: token.reveal().to_owned(), expires_at: rfc3339(until_s * 1000), console_url })
+        Ok(CreatedToken {
+            token: token.reveal().to_owned(),
+            expires_at: rfc3339(until_s * 1000),
+            console_url,
+            warnings: scopes.warnings(),
+        })
     }
 
     /// Creates a code that opens the console once. The store only has its digest. `None` if there is no key to sign

@@ -63,6 +63,10 @@ pub struct StaffTokenView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     token: Option<String>,
+    /// Texts for people about access that the scopes do not suggest. Only the response to its creation can have them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    warnings: Vec<&'static str>,
 }
 
 impl From<StaffGrant> for StaffTokenView {
@@ -73,6 +77,7 @@ impl From<StaffGrant> for StaffTokenView {
             expires_at: rfc3339(grant.until_s * 1000),
             name: grant.name,
             token: None,
+            warnings: Vec::new(),
         }
     }
 }
@@ -111,7 +116,7 @@ pub async fn create(
     service.require_format(FORMAT_STAFF_TOKENS, "name", "a staff token")?;
     audit::describe(|details| details.token = Some(name.clone()));
     let (grant, token) = service.create_staff_token(name, scopes, ttl).await?;
-    Ok((StatusCode::CREATED, Json(StaffTokenView { token: Some(token), ..grant.into() })))
+    Ok((StatusCode::CREATED, Json(StaffTokenView { token: Some(token), warnings: scopes.warnings(), ..grant.into() })))
 }
 
 /// List staff tokens
