@@ -1,5 +1,7 @@
 //! Publishers that speak AMQP 1.0, which RabbitMQ 4 translates.
 
+use std::process::Output;
+
 use serde_json::json;
 use tokio::process::Command;
 
@@ -8,13 +10,17 @@ use crate::doctor::start_name_server;
 use crate::faults::installation::{QUEUE, queue_depth};
 use crate::rig::ports::Port;
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{Process, run};
+use crate::rig::recadero::{HTTP, Process, run};
 use crate::rig::receiver::Receiver;
 use crate::rig::redis::Redis;
 use crate::rig::{TIMEOUT, until};
 
+async fn output(program: &str, arguments: &[&str]) -> Output {
+    Command::new(program).args(arguments).current_dir(env!("CARGO_MANIFEST_DIR")).output().await.unwrap()
+}
+
 async fn execute(program: &str, arguments: &[&str]) {
-    let output = Command::new(program).args(arguments).current_dir(env!("CARGO_MANIFEST_DIR")).output().await.unwrap();
+    let output = output(program, arguments).await;
     assert!(output.status.success(), "{output:?}");
 }
 
@@ -63,8 +69,20 @@ async fn undeliverable_messages_are_recognised_and_the_runbook_moves_only_them_a
     assert!(findings.contains(CAUSE), "{findings}");
 
     let management = management.replace("//", "//guest:guest@");
+    let shows = async |path: &str, text: &str| {
+        let response = HTTP.get(format!("{management}/api/{path}")).send().await.unwrap();
+        response.text().await.unwrap().contains(text)
+    };
+    let queue = format!("queues/%2f/{QUEUE}");
+    let looks_unused = async || shows("connections", " monitor").await && shows(&queue, r#""consumers":0"#).await;
+    until("the statistics show the blocked router, but no consumer", TIMEOUT, looks_unused).await;
+    let begin = async || output("sh", &["deploy/rabbitmq/move-aside", "begin", &management, "%2f", QUEUE]).await;
+    let refused = begin().await;
+    assert!(!refused.status.success() && refused.stderr.starts_with(b"A router is connected"), "{refused:?}");
+    assert!(!shows("queues", "recadero.undeliverable").await);
     process.term(TIMEOUT).await;
-    execute("sh", &["deploy/rabbitmq/move-aside", "begin", &management, "%2f", QUEUE]).await;
+    let _others = Process::serve(&[&servers[..], &[("RECADERO_ROLES", "api,deliverer,notifier")]].concat()).await;
+    until("the script accepts the other roles", TIMEOUT, async || begin().await.status.success()).await;
     let mut careful = Process::start(&["serve", "--amqp-prefetch=1", "--declare=false"], &servers);
     let requests = receiver.wait_for(26, TIMEOUT).await;
     careful.ready().await;
