@@ -38,7 +38,7 @@ const DEFAULTS: [(&str, &str); 4] = [
 pub static HTTP: LazyLock<reqwest::Client> = LazyLock::new(|| {
     let _ = rustls::crypto::ring::default_provider().install_default();
     // Connections are not reused: each test has its own runtime, and a connection ends with the runtime that opened it.
-    reqwest::Client::builder().pool_max_idle_per_host(0).timeout(Duration::from_secs(30)).build().unwrap()
+    reqwest::Client::builder().pool_max_idle_per_host(0).timeout(super::TIMEOUT).build().unwrap()
 });
 
 /// A running `recadero` with its own ports and directory. It stops when this is dropped, or when the test process ends.

@@ -32,6 +32,9 @@ mod share;
 /// The maximum time that a request may take, including the arrival of its body, unless attempts may take long.
 pub const REQUEST_TIME_MAX: Duration = Duration::from_secs(20);
 
+/// The same for enabling an endpoint, which may first remove or restore a million events. Proxies usually allow a minute.
+const ENABLE_TIME_MAX: Duration = Duration::from_secs(50);
+
 /// The time that a request has besides the wait for a receiver, such as that of a test event.
 const TIME_BESIDE_ATTEMPT: Duration = Duration::from_secs(15);
 
@@ -125,7 +128,9 @@ impl Admission {
     /// otherwise.
     async fn admit(&self, client: Client, mut request: Request, next: Next) -> Response {
         DefaultBodyLimit::max(body::BODY_BYTES_MAX).apply(&mut request);
-        let result = tokio::time::timeout(self.request_time_max, self.process(client, request, next)).await;
+        let enables = request.uri().path().ends_with("/enable");
+        let time_max = if enables { self.request_time_max.max(ENABLE_TIME_MAX) } else { self.request_time_max };
+        let result = tokio::time::timeout(time_max, self.process(client, request, next)).await;
         let mut response = result.unwrap_or_else(|_| Err(timed_out())).unwrap_or_else(Problem::into_response);
         response.headers_mut().entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
         response

@@ -14,7 +14,7 @@ use super::{AdminStore, Result, StoreError};
 use crate::ids::{EndpointId, WorkspaceId};
 
 /// The number of events that one step removes.
-pub const HANDOVER_STEP_EVENTS: usize = 500;
+pub const HANDOVER_STEP_EVENTS: usize = 1_000;
 
 /// One step of a handover.
 ///

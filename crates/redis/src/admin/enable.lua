@@ -34,7 +34,6 @@ local function drop_unlisted(lane, end_seq)
   local needs_details = policy.archives == 1 or endpoint.shares_bodies == 1
   local wanted = math.min(first_from(lane, end_seq), needs_details and args.unlisted_max / 3 or args.unlisted_max)
   if wanted == 0 or not is_complete(lane) then return 0 end
-  set_kept_aside(lane)
   local partition, elements, bytes = partitions[1], read_waiting(lane, 0, wanted), 0
   partition.unwritten = {}
   for i = 1, #elements, 2 do
@@ -47,12 +46,8 @@ local function drop_unlisted(lane, end_seq)
   end
   write_journal(partition, partition.unwritten)
   partition.unwritten = nil
-  call('LTRIM', lane.queue, #elements, -1)
   local count = #elements / 2
-  lane.waiting_events, lane.waiting_bytes = lane.waiting_events - count, math.max(0, lane.waiting_bytes - bytes)
-  count_waiting(endpoint, -count)
-  clear_head(lane)
-  if lane.waiting_events == 0 then set_state(lane, IDLE) end
+  trim_lane(lane, count, bytes)
   count_drops(endpoint, 'discarded', count)
   local list = dropped_list(endpoint)
   list.overflowed = list.overflowed + count

@@ -6,8 +6,8 @@
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include dropped endpoint_state release backlog all_lanes
---@constants DROP_SEQ
+--@include dropped endpoint_state release backlog seek all_lanes
+--@constants DROP_SEQ METADATA_BYTES_AND_RESENT
 local endpoint, last_seq, limit = endpoints[1], args.last_seq, args.limit
 if endpoint.is_enabled == 1 then return handover_reply{result = HANDOVER_NOT_DISABLED} end
 if discard_of(endpoint) then return handover_reply{result = HANDOVER_NOT_DISABLED} end
@@ -25,16 +25,43 @@ if list.gone > 0 and list.gone_seq <= last_seq then
   call('HDEL', endpoint.key, 'loss')
 end
 
-local function was_delivered(event) return event.seq <= last_seq end
-local function is_any_lane() return true end
-local function delete(lane, is_head) release_body(endpoint.workspace.partition, remove_event(lane, is_head).body_id) end
-removed = removed + remove_oldest(endpoint.lanes, limit - removed, was_delivered, is_any_lane, delete)
-
-local is_unfinished = #dropped_ids > limit
-for _, lane in ipairs(endpoint.lanes) do
-  local first = first_droppable(lane, is_any_lane)
-  is_unfinished = is_unfinished or first and was_delivered(first)
+-- The next delivered event of each lane, by its number. Lanes are read ahead and trimmed once, because commands for each event
+-- would take too long for one request.
+local heads = {}
+local function advance(reader)
+  reader.metadata = reader.read_next()
+  local seq = reader.metadata and seq_of(reader.metadata)
+  if seq and seq <= last_seq then heads[seq] = reader end
 end
+
+local function lowest_head()
+  local lowest
+  for seq in pairs(heads) do lowest = math.min(lowest or seq, seq) end
+  return lowest
+end
+
+local readers, body_ids = {}, {}
+for i, lane in ipairs(endpoint.lanes) do
+  readers[i] = {read_next = waiting_from(lane, 0, math.ceil(limit / #endpoint.lanes) + 1), events = 0, bytes = 0}
+  advance(readers[i])
+end
+local next_seq = lowest_head()
+while next_seq and removed < limit do
+  local reader = heads[next_seq]
+  local bytes = string.match(reader.metadata, METADATA_BYTES_AND_RESENT)
+  reader.events, reader.bytes = reader.events + 1, reader.bytes + tonumber(bytes)
+  if endpoint.shares_bodies == 1 then body_ids[#body_ids + 1] = string.match(reader.metadata, METADATA_BODY_ID) end
+  removed, heads[next_seq] = removed + 1, nil
+  advance(reader)
+  next_seq = heads[next_seq + 1] and next_seq + 1 or lowest_head()
+end
+for i, reader in ipairs(readers) do
+  if reader.events > 0 then trim_lane(endpoint.lanes[i], reader.events, reader.bytes) end
+end
+for _, body_id in ipairs(body_ids) do release_body(endpoint.workspace.partition, body_id) end
+if removed > 0 then request_visit(endpoint) end
+
+local is_unfinished = #dropped_ids > limit or next_seq ~= nil
 if is_unfinished then
   end_recovery(endpoint)
   save_and_release()

@@ -19,13 +19,17 @@ use crate::scans::Scan;
 /// The number of events that one step of a search examines.
 const EVENTS_PER_STEP: usize = 2_000;
 
+/// A handover searches this many of the newest events first, because the other sender is seldom far behind.
+const NEWEST_EVENTS: u64 = 100_000;
+
 /// How long the position of a handover's search is kept for its next request.
 const POSITION_KEPT_FOR: Duration = Duration::from_secs(10 * 60);
 
 impl RedisStore {
-    /// Looks up the event that a handover names, from where the last search for it has stopped.
+    /// Looks up the event that a handover names: among the newest events, and then among all. The next request continues an
+    /// unfinished search.
     ///
-    /// Rejected: searching from the newest event. If an id was used twice, the events in between would be removed undelivered.
+    /// Rejected: searching backwards. If a publisher has repeated an id, the events in between would be removed undelivered.
     pub(super) async fn locate_for_handover(
         &self,
         workspace: &WorkspaceId,
@@ -36,7 +40,16 @@ impl RedisStore {
         let key = EphemeralKey::of(&["handover", workspace.as_str(), endpoint.as_str(), event.as_str()]);
         // The position only saves time, so a failure to read or write it is ignored.
         let mut from: u64 = self.get(&key).await.ok().flatten().and_then(|text| text.parse().ok()).unwrap_or(0);
-        let located = self.locate(workspace, endpoint, event, true, Scope::Within(time_max), &mut from).await;
+        let started = Instant::now();
+        let scope = || Scope::Within(time_max.saturating_sub(started.elapsed()));
+        if from == 0
+            && let Some(mut newest) = self.start_of_newest(workspace, endpoint, event).await?
+            && let found @ (Lookup::Found(_), _) =
+                self.locate(workspace, endpoint, event, true, scope(), &mut newest).await?
+        {
+            return Ok(found);
+        }
+        let located = self.locate(workspace, endpoint, event, true, scope(), &mut from).await;
         if matches!(located, Ok((Lookup::Absent, _))) {
             // A restore can still put the event in front of the position.
             let _ = self.get_and_delete(&key).await;
@@ -44,6 +57,20 @@ impl RedisStore {
             let _ = self.put(&key, &from.to_string(), POSITION_KEPT_FOR).await;
         }
         located
+    }
+
+    /// A number from which at least [`NEWEST_EVENTS`] wait. `None` if fewer have to be searched for this event.
+    async fn start_of_newest(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<u64>> {
+        let locate = LocateEvent { event: event.to_string(), seq: None, finds_erased: true };
+        let rests = self.run_locate(workspace, endpoint, &locate).await?.rests;
+        let first = rests.iter().map(|rest| rest.from).min().unwrap_or(0);
+        let events: u64 = rests.iter().map(|rest| rest.events).sum();
+        Ok(events.checked_sub(NEWEST_EVENTS).map(|older| first + older))
     }
 
     /// Looks an event up. Also returns its number, if it is found. A scan begins at the number `from`, and advances it.

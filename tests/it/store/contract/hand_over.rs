@@ -41,7 +41,7 @@ async fn the_events_up_to_the_named_one_are_removed_and_the_rest_follows_in_orde
     let (last_seq, mut steps) = (seq_of(&fixture, "1200").await.expect("it waits"), Vec::new());
     let count = |removed| steps.push(removed);
     hand_over(&*fixture.store, &ws("w"), &ep("ep_a"), last_seq, fixture.policy.timeout, count).await.expect("done");
-    assert_eq!(steps, [500, 500, 200]);
+    assert_eq!(steps, [1_000, 200]);
     assert_eq!(fixture.partition_stats().await.backlog_events, 3);
     assert_eq!(fixture.deliver_all().await, ["1201", "1202", "1203"]);
     assert_eq!(fixture.endpoint("ep_a").await.dropped, DroppedSummary::default());

@@ -30,6 +30,7 @@ fn routes(admission: &Arc<Admission>, client: &Client) -> Router {
     });
     Router::new()
         .route("/console/hang", post(async || std::future::pending::<()>().await))
+        .route("/v1/enable", post(async || tokio::time::sleep(2 * REQUEST_TIME_MAX).await))
         .route("/console/echo", post(async |body: Bytes| body))
         .route("/v1/echo", post(async |body: Bytes| body))
         .layer(admit)
@@ -173,4 +174,10 @@ async fn the_handler_refuses_a_body_that_is_too_large_or_incomplete() {
     assert_eq!(large.status(), StatusCode::PAYLOAD_TOO_LARGE);
     let broken = Body::from_stream(stream::iter([Ok("x"), Err(std::io::Error::other("broken connection"))]));
     assert_eq!(send(&admission, &workspace("a"), "/v1/echo", broken).await.status(), StatusCode::BAD_REQUEST);
+}
+
+#[tokio::test(start_paused = true)]
+async fn enabling_an_endpoint_may_take_longer_than_other_requests() {
+    let admission = Admission::new(EVENT_BYTES_MAX, Duration::ZERO);
+    assert_eq!(send(&admission, &workspace("a"), "/v1/enable", Body::empty()).await.status(), StatusCode::OK);
 }

@@ -154,6 +154,16 @@ local function remove_event(lane, is_head)
   return event, dropped
 end
 
+-- Deletes the first waiting events of a lane, which have this many bytes. The caller releases their shared bodies.
+local function trim_lane(lane, events, bytes)
+  set_kept_aside(lane)
+  call('LTRIM', lane.queue, 2 * events, -1)
+  lane.waiting_events, lane.waiting_bytes = lane.waiting_events - events, math.max(0, lane.waiting_bytes - bytes)
+  count_waiting(lane.endpoint, -events)
+  clear_head(lane)
+  if lane.waiting_events == 0 then set_state(lane, IDLE) end
+end
+
 local function journal_drop(endpoint, drop)
   if policy.records_copies == 1 then drop = drop .. ' ' .. RECORDS_COPIES_MARK end
   if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end
@@ -212,9 +222,9 @@ end
 -- Names of lanes that lost their last event.
 local emptied_lanes = {}
 
--- Calls `remove(lane, is_head)` for up to `limit` events for which `must_drop` is true, oldest first. The lanes belong to one
--- endpoint. Returns the number of these events.
-local function remove_oldest(some_lanes, limit, must_drop, can_drop_leased, remove)
+-- Drops up to `limit` events for which `must_drop` is true, oldest first, and announces them. The lanes belong to one endpoint.
+-- Returns how many were dropped.
+local function drop_oldest(some_lanes, limit, reason, keep, must_drop, can_drop_leased)
   if limit <= 0 then return 0 end
   local first, count = {}, 0
   for _, lane in ipairs(some_lanes) do first[lane] = first_droppable(lane, can_drop_leased) end
@@ -225,7 +235,7 @@ local function remove_oldest(some_lanes, limit, must_drop, can_drop_leased, remo
       if is_older and must_drop(first[lane]) then oldest = lane end
     end
     if not oldest then break end
-    remove(oldest, first[oldest].is_head)
+    drop_event(oldest, first[oldest].is_head, reason, keep)
     count = count + 1
     if oldest.waiting_events == 0 then
       set_state(oldest, IDLE)
@@ -233,13 +243,6 @@ local function remove_oldest(some_lanes, limit, must_drop, can_drop_leased, remo
     end
     first[oldest] = first_droppable(oldest, can_drop_leased)
   end
-  return count
-end
-
--- Drops such events, and announces them. Returns how many were dropped.
-local function drop_oldest(some_lanes, limit, reason, keep, must_drop, can_drop_leased)
-  local function drop(lane, is_head) drop_event(lane, is_head, reason, keep) end
-  local count = remove_oldest(some_lanes, limit, must_drop, can_drop_leased, drop)
   if count > 0 then count_drops(some_lanes[1].endpoint, reason, count) end
   return count
 end
