@@ -2,14 +2,14 @@
 //!
 //! A lease shows the size of its event. If there is no room for it, the worker drops the body and ends, and the lane waits in
 //! the store, where no poll finds it. That uses no permit, retry or quota. Workspaces take turns for memory that becomes free,
-//! and a lane's bytes are reserved before it is claimed again. If the process dies, the waits run out.
+//! and so do the endpoints of each. A lane's bytes are reserved before it is claimed again. If the process dies, the waits run out.
 //!
 //! Small events never wait, and a workspace without a large event in flight may always begin one.
 //!
 //! Rejected: the budget of batches, which four workspaces can exhaust; and reserving the largest size for every claim, which
 //! would make small events wait.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -62,7 +62,11 @@ pub struct AttemptBytes<'a> {
 #[derive(Default)]
 struct State {
     in_flight: InFlight,
-    waiting: Turns<(LaneId, Token, usize)>,
+    /// The lanes that wait for each endpoint, and their bytes. An endpoint stays until a turn finds it empty.
+    waiting: BTreeMap<EndpointId, VecDeque<(LaneId, Token, usize)>>,
+    waiting_lanes: usize,
+    /// The endpoints in `waiting`.
+    turns: Turns<EndpointId>,
     /// The bytes of lanes that resume, and until when they count as in flight.
     reserved: BTreeMap<LaneId, (usize, Instant)>,
     /// Those of them that still wait in the store.
@@ -108,10 +112,7 @@ pub async fn wait(context: &WorkerContext, lease: Box<Lease>, bytes: usize) {
     tracing::debug!(%lane, bytes, "attempt waits for memory");
     // After an error, the lane may still be leased. It resumes all the same, or its lease ends.
     let _ = context.components.store.postpone(&[(lane.clone(), token)], WAIT).await;
-    let mut state = context.large_events.state();
-    if state.waiting.len() < WAITING_MAX {
-        state.waiting.push(lane.workspace.clone(), (lane, token, bytes));
-    }
+    context.large_events.state().add_waiting(&lane, token, bytes);
     context.large_events.has_changed.notify_one();
 }
 
@@ -155,6 +156,7 @@ impl Drop for AttemptBytes<'_> {
         state.in_flight.remove(&self.lane, self.bytes);
         // This comes first, or a busy lane would take the memory again for its next event.
         state.reserve_for_waiting(Instant::now());
+        state.reserve_out_of_turn(&self.lane);
         if !state.resuming.is_empty() {
             self.events.has_changed.notify_one();
         }
@@ -168,7 +170,7 @@ impl State {
 
     /// The lanes that wait in the store.
     fn leases(&self) -> Vec<(LaneId, Token)> {
-        let waiting = self.waiting.iter().map(|(lane, token, _)| (lane.clone(), *token));
+        let waiting = self.waiting.values().flatten().map(|(lane, token, _)| (lane.clone(), *token));
         waiting.chain(self.resuming.iter().cloned()).collect()
     }
 
@@ -183,13 +185,45 @@ impl State {
         std::mem::take(&mut self.resuming)
     }
 
-    fn reserve_for_waiting(&mut self, now: Instant) {
-        while let Some((lane, token, bytes)) = self.waiting.pop(|workspace| self.in_flight.has_room_for(workspace)) {
-            self.end_reservation(&lane);
-            self.in_flight.add(&lane, bytes);
-            self.reserved.insert(lane.clone(), (bytes, now + RESERVED_FOR));
-            self.resuming.push((lane, token));
+    fn add_waiting(&mut self, lane: &LaneId, token: Token, bytes: usize) {
+        if self.waiting_lanes >= WAITING_MAX {
+            return;
         }
+        if !self.waiting.contains_key(&lane.endpoint) {
+            self.turns.push(lane.workspace.clone(), lane.endpoint.clone());
+        }
+        self.waiting.entry(lane.endpoint.clone()).or_default().push_back((lane.clone(), token, bytes));
+        self.waiting_lanes += 1;
+        // The other attempts of its endpoint may have ended while the lane was postponed.
+        self.reserve_out_of_turn(lane);
+    }
+
+    fn reserve_for_waiting(&mut self, now: Instant) {
+        while let Some(endpoint) = self.turns.pop(|workspace| self.in_flight.has_room_for(workspace)) {
+            if let Some(workspace) = self.reserve_next(&endpoint, now) {
+                self.turns.push(workspace, endpoint);
+            } else {
+                self.waiting.remove(&endpoint);
+            }
+        }
+    }
+
+    /// Resumes a lane of this one's endpoint if a new attempt could begin there. Its turn may depend on slow endpoints.
+    fn reserve_out_of_turn(&mut self, lane: &LaneId) {
+        if self.in_flight.has_room_for_lane(lane) {
+            self.reserve_next(&lane.endpoint, Instant::now());
+        }
+    }
+
+    /// Resumes the lane of an endpoint that has waited longest, and returns its workspace.
+    fn reserve_next(&mut self, endpoint: &EndpointId, now: Instant) -> Option<WorkspaceId> {
+        let (lane, token, bytes) = self.waiting.get_mut(endpoint)?.pop_front()?;
+        self.waiting_lanes -= 1;
+        self.end_reservation(&lane);
+        self.in_flight.add(&lane, bytes);
+        self.reserved.insert(lane.clone(), (bytes, now + RESERVED_FOR));
+        self.resuming.push((lane.clone(), token));
+        Some(lane.workspace)
     }
 
     /// Returns whether the lane had one.
@@ -259,5 +293,30 @@ mod tests {
         for other in [lane("a", "ep_fast"), lane("b", "ep_neighbour")] {
             attempts.extend((0..8).map(|_| events.try_begin(&other, 20_000).unwrap()));
         }
+    }
+
+    #[test]
+    fn a_waiting_lane_resumes_when_an_attempt_of_its_endpoint_ends_or_at_the_endpoints_turn() {
+        let events = LargeEvents::default();
+        let begin = |endpoint, lanes| {
+            let mut attempts = Vec::new();
+            for index in 0..lanes {
+                let lane = LaneId { index, ..lane("a", endpoint) };
+                match events.try_begin(&lane, 1 << 20) {
+                    Some(attempt) => attempts.push(attempt),
+                    None => events.state().add_waiting(&lane, Token(1), 1 << 20),
+                }
+            }
+            attempts
+        };
+        let resuming = || {
+            let lanes = events.state().take_resuming(Instant::now());
+            Vec::from_iter(lanes.iter().map(|(lane, _)| lane.endpoint.to_string()))
+        };
+        let mut slow = begin("ep_slow", 300);
+        drop(begin("ep_fast", 3));
+        assert_eq!(resuming(), ["ep_fast"]);
+        slow.truncate(slow.len() - 4);
+        assert_eq!(resuming(), ["ep_slow", "ep_fast", "ep_slow"]);
     }
 }

@@ -49,11 +49,6 @@ impl<T> Turns<T> {
         self.order.len() > usize::from(self.items.contains_key(workspace))
     }
 
-    /// All items, by workspace.
-    pub fn iter(&self) -> impl Iterator<Item = &T> {
-        self.items.values().flatten()
-    }
-
     pub fn push(&mut self, workspace: WorkspaceId, item: T) {
         self.len += 1;
         match self.items.get_mut(&workspace) {
