@@ -5,7 +5,7 @@
 //! - [`attempts`] is the part of the model for claims, requests and outcomes. [`health`] decides which attempts are
 //!   possible, [`outage`] which failures are excused, and [`quota`] counts the others.
 //! - [`batches`] follows the events that share a request with the head of their lane.
-//! - [`memory`] follows the memory of the store.
+//! - [`memory`] follows the memory of the store, and [`limits`] checks full backlogs and expired logs.
 //! - [`restoration`] follows dropped events back into their lanes, and [`handover`] those that another sender has delivered.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
 //! - [`egress`] checks who pays when receivers cannot be reached.
@@ -21,6 +21,7 @@ mod egress;
 mod handover;
 mod health;
 mod isolation;
+mod limits;
 mod memory;
 mod model;
 mod outage;
@@ -53,6 +54,8 @@ pub struct Settings {
     pub backlog_age_ms: u64,
     /// The maximum size of an endpoint's waiting and dropped events.
     pub backlog_bytes: u64,
+    /// Whether rows reach the age limit of the log.
+    pub logs_expire: bool,
     /// The memory limit of the store.
     pub memory_max: Option<u64>,
     /// A workspace with one endpoint and few events, which its neighbours must not harm.
@@ -129,6 +132,8 @@ pub enum Invariant {
     /// without history: from inactive endpoints, or from those that are behind when the intake is about to stop for
     /// others. In the end, history leaves room for the intake.
     Memory,
+    /// A backlog exceeds its limit on events by at most 1 %, and is then trimmed to the limit. Payloads expire with their rows.
+    Limits,
     /// Beside any neighbours, a small workspace gets all events that its
     /// receiver accepts. They wait at most a minute, unless their own lane or endpoint, or a fault of the service, is the reason.
     Isolation,
@@ -174,6 +179,7 @@ pub fn check(settings: Settings, trace: &[Entry]) -> Vec<Violation> {
     let mut violations = model.violations;
     violations.extend(archive::check(trace));
     violations.extend(reports::check(trace));
+    violations.extend(limits::check(&model.settings, trace));
     violations.extend(egress::check(trace));
     if let Some(step) = trace.iter().position(|entry| matches!(entry.event, TraceEvent::StoreClockStepped { .. })) {
         violations.retain(|violation| violation.at < step || !violation.invariant.needs_store_time());

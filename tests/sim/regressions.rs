@@ -29,6 +29,7 @@ pub fn empty_scenario() -> Scenario {
         backlog_events: 100_000,
         backlog_bytes: 64 << 20,
         backlog_age_s: 72 * 3_600,
+        log_age_s: None,
         memory_max: None,
         endpoints: vec![(0, 1)],
         actions: Vec::new(),
@@ -144,4 +145,35 @@ pub fn enabled_too_early() -> Scenario {
 #[test]
 fn failures_at_the_lowest_pace_do_not_slow_down_a_gentle_start() {
     assert_no_violation(&enabled_too_early());
+}
+
+/// A disabled endpoint gets single events at a limit that is high enough to have a slack.
+pub fn full_backlog() -> Scenario {
+    let publish = |events| Action::PublishMany { workspace: 0, events, contacts: 8, bytes: 0 };
+    let mut actions = vec![(0, Action::Disable { endpoint: 0 }), (1_000, publish(198))];
+    actions.extend((20..32).map(|second| (second * 1_000, publish(1))));
+    Scenario { actions, backlog_events: 200, endpoints: vec![(0, 4)], ..empty_scenario() }
+}
+
+#[test]
+fn a_full_backlog_drops_in_groups_and_keeps_close_to_its_limit() {
+    assert_no_violation(&full_backlog());
+}
+
+/// Some events are delivered at once, and others after they have waited beyond the age limit of the log. All rows expire.
+pub fn expiring_log() -> Scenario {
+    let publish = || Action::Publish { workspace: 0, contacts: vec![Some(1); 3] };
+    let actions = vec![
+        (1_000, publish()),
+        (10_000, Action::Disable { endpoint: 0 }),
+        (11_000, publish()),
+        (150_000, Action::Enable { endpoint: 0, discard: false }),
+        (400_000, publish()),
+    ];
+    Scenario { actions, log_age_s: Some(120), ..empty_scenario() }
+}
+
+#[test]
+fn payloads_expire_with_their_rows() {
+    assert_no_violation(&expiring_log());
 }

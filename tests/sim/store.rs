@@ -52,7 +52,7 @@ use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory
 use recadero_core::process::roles::Census;
 use recadero_core::reporting::audit::AuditEntry;
 use recadero_core::reporting::loss::Loss;
-use recadero_core::reporting::notice::Channel;
+use recadero_core::reporting::notice::{Channel, DropReason};
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::history::PastDrop;
@@ -93,6 +93,7 @@ pub struct SimStore {
     /// The last borrowers in the trace, if backlogs can borrow.
     borrowers: Option<Arc<Mutex<Vec<String>>>>,
     backlog_events_max: u64,
+    logs_expire: bool,
 }
 
 /// A dropped event: endpoint, sequence number, event, reason.
@@ -120,6 +121,7 @@ impl SimStore {
             damage: Arc::default(),
             borrowers: (scenario.profile == Profile::Borrowing).then(Arc::default),
             backlog_events_max: scenario.backlog_events,
+            logs_expire: scenario.log_age_s.is_some(),
         }
     }
 
@@ -221,6 +223,7 @@ impl SimStore {
                     self.trace.record(TraceEvent::EventRouted { endpoint, event, lane: *index });
                 }
             }
+            self.trace_backlogs(&events, appended).await;
             self.op_log.record(|| (Op::Append(events, permits, options.clone()), op_log::format_appended(&reply)));
         }
         reply
@@ -291,6 +294,9 @@ impl SimStore {
         let has_dropped = reply.as_ref().is_ok_and(|step| !step.dropped.is_empty());
         if has_dropped {
             self.trace_dropped_by_limit(&dropped_before).await;
+        }
+        if self.logs_expire {
+            self.trace_logs(partition).await;
         }
         // The first round after a delivery can reset the count of events that are gone.
         if has_dropped || !self.op_log.is_maintained(partition) {
@@ -372,6 +378,39 @@ impl SimStore {
         let reply = self.memory.cut_history(candidate, kind).await;
         self.op_log.record(|| (Op::CutHistory(candidate.clone(), kind), op_log::format_cut(&reply)));
         reply
+    }
+
+    /// Traces the backlogs that an append has added to, if only the plain limit on events has applied.
+    async fn trace_backlogs(&self, events: &[Append], appended: &Appended) {
+        let has_other_drops = appended.dropped.iter().any(|it| it.reason != DropReason::BacklogEvents);
+        if !self.has_backlog_limits || self.borrowers.is_some() || has_other_drops {
+            return;
+        }
+        let stored = events.iter().zip(&appended.outcomes).filter(|(_, outcome)| **outcome == AppendOutcome::Stored);
+        let endpoints: BTreeSet<_> =
+            stored.flat_map(|(event, _)| &event.lanes).map(|it| (&it.workspace, &it.endpoint)).collect();
+        for (workspace, id) in endpoints {
+            let waiting = self.memory.endpoint(workspace, id).await.unwrap().map_or(0, |it| it.backlog_events);
+            let dropped = appended.dropped.iter().filter(|it| it.endpoint == *id).map(|it| it.count).sum();
+            self.trace.record(TraceEvent::BacklogGrew { endpoint: id.to_string(), waiting, dropped });
+        }
+    }
+
+    async fn trace_logs(&self, partition: Partition) {
+        let mut workspaces = self.memory.workspaces(Seek::First, None, ALL).await.unwrap();
+        workspaces.retain(|workspace| Partition::of(workspace, self.partitions) == partition);
+        for workspace in workspaces {
+            for Endpoint { id, .. } in self.memory.endpoints(&workspace).await.unwrap() {
+                let mut attempts = self.memory.attempts(&workspace, &id, None, ALL).await.unwrap();
+                attempts.retain(|it| it.row.outcome.as_str() == "delivered");
+                let payloads = self.memory.kept_payloads(&workspace, &id, ALL).await.unwrap();
+                self.trace.record(TraceEvent::LogMaintained {
+                    endpoint: id.to_string(),
+                    delivered: attempts.iter().map(|it| it.row.event_id.to_string()).collect(),
+                    payloads: payloads.iter().map(|it| it.id.to_string()).collect(),
+                });
+            }
+        }
     }
 
     async fn trace_dropped_by_limit(&self, before: &[DroppedEntry]) {

@@ -110,6 +110,35 @@ async fn records_give_way_before_any_event_when_the_storage_hangs_and_memory_is_
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_full_store_writes_no_early_file_while_loans_can_pay() {
+    for (events_max, early_files) in [(100, 0), (100_000, 1)] {
+        let mut policy = Policy { backlog_borrow: true, memory_max: Some(1 << 20), ..with_archive() };
+        policy.limits.backlog_events = events_max;
+        let time = ManualClock::default();
+        let clock = Clock::new(time.clone());
+        let store = Arc::new(MemoryStore::new(policy.clone(), PARTITIONS, clock.clone()));
+        let fixture = StoreFixture::with_clock(store.clone(), time, policy).await;
+        fixture.create_endpoint("ep_a", 1).await;
+        for number in 0.. {
+            let mut event = fixture.event("w", &format!("e{number}"), None).await;
+            event.body = vec![b'1'; 1_000].into();
+            fixture.append(&[event]).await;
+            if store.memory_usage().await.unwrap().used > 850 << 10 {
+                break;
+            }
+        }
+        let objects = Arc::new(InMemory::new());
+        let archive = archive(recadero::archive::Storage::of(objects.clone()), store, clock);
+        tokio::spawn(async move { archive.run(Some(&SoleOwner), &CancellationToken::new()).await });
+        for files in [early_files, 1] {
+            fixture.advance(MINUTE / 2);
+            advance(MINUTE / 2).await;
+            assert_eq!(storage::objects(&*objects).await.len(), files, "with a limit of {events_max}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn erased_data_leaves_the_files_within_a_week_and_files_are_deleted_after_the_retention() {
     let time = ManualClock::default();
     let clock = Clock::new(time.clone());

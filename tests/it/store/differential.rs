@@ -59,7 +59,6 @@ fn policy(profile: Profile, seed: u64) -> Policy {
     let (backlog_events, backlog_bytes) = match (profile, seed % 3) {
         (Profile::Borrowing, 0) => (1, 30),
         (Profile::Borrowing, _) => (4, 900),
-        (Profile::LongBacklogs, 2) => (1_000, 8_000),
         (Profile::LongBacklogs, _) => (100, 1 << 20),
         _ => (12, 1_800),
     };
@@ -342,7 +341,6 @@ async fn the_stores_agree_on_borrowed_memory() {
 #[tokio::test]
 async fn the_stores_agree_on_the_slack_of_full_backlogs() {
     assert_stores_agree(OPS / 8, Profile::LongBacklogs, 850, &["BacklogEvents"]).await;
-    assert_stores_agree(OPS / 8, Profile::LongBacklogs, 851, &["BacklogBytes"]).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

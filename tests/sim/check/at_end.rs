@@ -90,7 +90,8 @@ fn check_expiry(model: &Model, id: &str, problems: &mut Problems) {
 /// The final state shows every event in exactly one place.
 fn check_accounting(endpoint: &Endpoint, settings: &Settings, problems: &mut Problems) {
     let may_be_cut = settings.memory_max.is_some() && is_cut_from(&endpoint.log_rows, &endpoint.recorded);
-    if endpoint.log_rows != endpoint.recorded && !may_be_cut && !endpoint.deleted {
+    let may_have_expired = settings.logs_expire && endpoint.recorded.ends_with(&endpoint.log_rows);
+    if endpoint.log_rows != endpoint.recorded && !may_be_cut && !may_have_expired && !endpoint.deleted {
         let text = format!("the log shows {:?}, recorded were {:?}", endpoint.log_rows, endpoint.recorded);
         problems.push((Invariant::AttemptLog, text));
     }

@@ -52,6 +52,7 @@ pub fn generate(profile: Profile, seed: u64) -> Scenario {
         backlog_events: if random.chance(6) { 40 } else { 100_000 },
         backlog_bytes: 64 << 20,
         backlog_age_s: 72 * 3_600,
+        log_age_s: None,
         memory_max: None,
         endpoints: Vec::new(),
         actions: Vec::new(),

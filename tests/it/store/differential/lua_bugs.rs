@@ -37,8 +37,8 @@ const BUGS: &[Bug] = &[
     (61, "string.byte(args.wants_configs, target.number) ~= 1 or", ""),
     (61, "endpoint.events_bound <= policy.backlog_events", "endpoint.events_bound <= policy.backlog_events + 1"),
     (850, "math.floor(policy.backlog_events / SLACK_PARTS)", "0"),
-    (851, "math.floor(policy.backlog_bytes / SLACK_PARTS)", "0"),
-    (851, "endpoint.bytes_bound <= policy.backlog_bytes", "endpoint.bytes_bound <= policy.backlog_bytes + 200"),
+    (61, "math.floor(policy.backlog_bytes / SLACK_PARTS)", "0"),
+    (61, "endpoint.bytes_bound <= policy.backlog_bytes", "endpoint.bytes_bound <= policy.backlog_bytes + 200"),
     // dropped
     (
         61,

@@ -21,7 +21,7 @@ pub enum Profile {
     Postponements,
     /// Backlogs borrow memory, which is taken back.
     Borrowing,
-    /// Appends are large, and the limits are high enough for their slack to matter.
+    /// Appends are large, and the limit on events is high enough to have a slack.
     LongBacklogs,
     /// Endpoints change between JSON and the chat formats, and receivers answer 429.
     Chat,
