@@ -1,21 +1,29 @@
 //! What it costs when a customer reaches a bound on memory. With `RECADERO_FAULTS=full`, the figures are benchmarks.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use recadero::store::append::Append;
+use recadero::store::redis::RedisStore;
+use recadero_core::ids::ContactHash;
+use recadero_core::observe::telemetry::Telemetry;
+use serde_json::{Value, json};
 
 use super::behind::{Servers, create, evicted, received, until_routed};
 use super::failover::{start_replica, until_in_sync};
-use super::figures::report;
-use super::installation::{backlog, metric};
+use super::figures::{format_duration, report};
+use super::installation::{backlog, key, metric};
 use super::long_outage::peak_mib;
 use super::memory::{MIB, call, publish};
+use super::upstream::incompressible;
 use super::{TIMEOUT, ms, sized};
-use crate::rig::recadero::Process;
+use crate::formats::store_options;
+use crate::rig::recadero::{PARTITIONS, Process};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::Redis;
 use crate::rig::until;
+use crate::store::store_fixture::{StoreFixture, contact, ev};
 
 async fn create_disabled(process: &Process, receiver: &Receiver, lanes: u16) -> String {
     let path = create(process, 0, receiver, json!({"lanes": lanes})).await;
@@ -23,7 +31,7 @@ async fn create_disabled(process: &Process, receiver: &Receiver, lanes: u16) -> 
     path
 }
 
-async fn figure(redis: &Redis, name: &str) -> f64 {
+pub(super) async fn figure(redis: &Redis, name: &str) -> f64 {
     let info = redis.info("default").await;
     info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')?.trim().parse().ok()).unwrap()
 }
@@ -49,16 +57,21 @@ async fn cost_of(servers: &Servers, numbers: Range<usize>, pause: Duration) -> [
     [after[0] - before[0], after[1] - before[1]]
 }
 
-fn report_costs(before: [f64; 2], after: [f64; 2]) {
-    report(&[
-        ("ratio of commands", (after[0] / before[0]).into()),
-        ("ratio of Redis's time", (after[1] / before[1]).into()),
-    ]);
+fn median_and_range(rounds: impl Iterator<Item = f64>) -> Value {
+    let mut rounds = Vec::from_iter(rounds);
+    rounds.sort_by(f64::total_cmp);
+    format!("{:.2} ({:.2} to {:.2})", rounds[rounds.len() / 2], rounds[0], rounds[rounds.len() - 1]).into()
 }
 
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_borrower_at_the_ceiling_costs_little_and_its_neighbour_keeps_its_history() {
+/// Each round has the cost before a bound is reached, and the cost at the bound.
+fn report_costs(rounds: &[([f64; 2], [f64; 2])]) {
+    let ratio = |kind: usize| median_and_range(rounds.iter().map(|(before, after)| after[kind] / before[kind]));
+    report(&[("rounds", rounds.len().into()), ("ratio of commands", ratio(0)), ("ratio of Redis's time", ratio(1))]);
+}
+
+/// An installation in which `w0` is disabled and may borrow, `w1` has delivered 350 events, and the others are idle. Also returns
+/// the path of the endpoint of `w1`.
+async fn lending_installation() -> (Servers, Process, String) {
     let (servers, receiver) = (Servers::start(32 * MIB).await, Receiver::ok().await);
     let installation = servers
         .installation()
@@ -73,22 +86,55 @@ async fn a_borrower_at_the_ceiling_costs_little_and_its_neighbour_keeps_its_hist
     }
     publish(&servers.publisher, 1..2, 0..350, 500).await;
     receiver.wait_for(350, TIMEOUT).await;
-    let singles = sized(25, 100);
-    let without = cost_of(&servers, 0..singles, ms(200)).await;
+    (servers, process, neighbour)
+}
 
-    let mut published = singles;
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_borrower_at_the_ceiling_costs_little_and_its_neighbour_keeps_its_history() {
+    let (without_loan, _its_process, _) = lending_installation().await;
+    let (servers, process, neighbour) = lending_installation().await;
+    let mut published = 0;
     while evicted(&process).await == 0.0 {
         servers.publish(0, published..published + 25).await;
         published += 25;
         until_routed(&process, 350 + published).await;
     }
     until("the loan has paid", TIMEOUT, async || servers.percent_used().await <= 80).await;
-    let with = cost_of(&servers, published..published + singles, ms(200)).await;
-    report_costs(without, with);
+    let mut rounds = Vec::new();
+    for _ in 0..sized(1, 5) {
+        let singles = published..published + sized(25, 40);
+        published = singles.end;
+        let without = cost_of(&without_loan, singles.clone(), ms(200)).await;
+        rounds.push((without, cost_of(&servers, singles, ms(200)).await));
+    }
+    report_costs(&rounds);
     let log = call(&process, "GET", &format!("{neighbour}/attempts?limit=500")).await;
     assert_eq!(log["data"].as_array().unwrap().len(), 350);
     assert!(log["reach"]["cut_at"].is_null(), "payloads were cut");
-    assert!(with[0] < 2.0 * without[0] && servers.percent_used().await >= 75);
+    assert!(rounds.iter().all(|(without, with)| with[0] < 2.0 * without[0]) && servers.percent_used().await >= 75);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn damaged_lists_of_borrowers_are_reported_and_memory_is_still_freed() {
+    let (servers, receiver) = (Servers::start(16 * MIB).await, Receiver::ok().await);
+    let installation = servers.installation().with("RECADERO_PARTITIONS", &PARTITIONS);
+    let process = installation.with("RECADERO_BACKLOG_BORROW", "true").serve().await;
+    let mut lists = (0..).map(|tenant| key(tenant, "borrowers"));
+    let first = lists.next().unwrap();
+    servers.redis.cli(&["SET", &first, "text"]).await;
+    servers.redis.cli(&["HSET", &lists.find(|other| *other != first).unwrap(), "no endpoint", "?"]).await;
+    create_disabled(&process, &receiver, 1).await;
+    let neighbour = create(&process, 1, &receiver, json!({})).await;
+    servers.publish(1, 0..50).await;
+    receiver.wait_for(50, TIMEOUT).await;
+    servers.publish(0, 0..900).await;
+    until_routed(&process, 950).await;
+    until("events are evicted", TIMEOUT, async || evicted(&process).await > 0.0).await;
+    assert!(!call(&process, "GET", &format!("{neighbour}/attempts")).await["reach"]["cut_at"].is_null());
+    assert!(metric(&process, "store_passed_over_total", "").await > 0.0);
+    report(&[("evicted", evicted(&process).await.into())]);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -142,13 +188,31 @@ async fn the_buffer_of_a_hanging_replica_costs_no_event() {
 }
 
 /// The events per second that `w1` gets.
-async fn small_rate(servers: &Servers, receiver: &Receiver) -> f64 {
-    let first = receiver.count();
-    let events = sized(500, 5_000);
+async fn small_rate(servers: &Servers, receiver: &Receiver, published: &mut usize) -> f64 {
+    let events = sized(500, 4_000);
     let started = Instant::now();
-    publish(&servers.publisher, 1..2, first..first + events, 500).await;
-    receiver.wait_for(first + events, TIMEOUT).await;
+    publish(&servers.publisher, 1..2, *published..*published + events, 500).await;
+    *published += events;
+    until_received(receiver, events).await;
     events as f64 / started.elapsed().as_secs_f64()
+}
+
+/// A body of 250 kB for each lane of an endpoint.
+fn large_body_for_each_of(lanes: u64) -> Vec<String> {
+    let filler = incompressible(250_000);
+    let contact_of = |lane| (0..1_000).find(|id: &u64| ContactHash::of(&id.to_string()).0 % lanes == lane).unwrap();
+    (0..lanes).map(|lane| json!({"contact": {"id": contact_of(lane)}, "filler": filler}).to_string()).collect()
+}
+
+/// Waits for exactly this many requests, and forgets them.
+async fn until_received(receiver: &Receiver, events: usize) {
+    let mut arrived = 0;
+    until("all events arrive", 2 * TIMEOUT, async || {
+        arrived += receiver.take_requests().len();
+        arrived >= events
+    })
+    .await;
+    assert_eq!(arrived, events);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -159,40 +223,50 @@ async fn large_events_wait_for_memory_without_a_retry_and_neighbours_do_not() {
     let script_gate = gate.clone();
     let slow = Receiver::start(move |request| Response::ok().gated(&script_gate, request)).await;
     let installation = servers.installation().with("RECADERO_TIMEOUT", "60s");
-    let process = installation.with("RECADERO_MAX_ENDPOINTS", "1000").serve().await;
+    let process = installation.with("RECADERO_MAX_ENDPOINTS", "50").serve().await;
     create(&process, 1, &fast, json!({})).await;
     let tenants = 2..sized(5, 12);
     let lanes = 500 * tenants.len();
-    for number in 0..lanes {
-        create(&process, 2 + number / 500, &slow, json!({})).await;
+    for number in 0..lanes / 10 {
+        create(&process, 2 + number / 50, &slow, json!({"lanes": 10})).await;
     }
-    let alone = small_rate(&servers, &fast).await;
+    let bodies = large_body_for_each_of(10);
 
-    publish(&servers.publisher, tenants.clone(), 0..tenants.len(), 250_000).await;
-    slow.wait_for(750, TIMEOUT).await;
-    let during = small_rate(&servers, &fast).await;
-    let beside = small_rate(&servers, &fast).await;
-    let delivered = fast.count();
-    publish(&servers.publisher, 1..2, delivered..delivered + 1, 250_000).await;
-    fast.wait_for(delivered + 1, TIMEOUT).await;
-    let in_flight = slow.count();
-
-    gate.send_replace(usize::MAX);
-    let mut arrived = 0;
-    until("all events arrive", 2 * TIMEOUT, async || {
-        arrived += slow.take_requests().len();
-        arrived >= lanes
-    })
-    .await;
+    let mut published = 0;
+    let mut in_flight = 0;
+    let mut rounds = Vec::new();
+    for _ in 0..sized(1, 5) {
+        let alone = small_rate(&servers, &fast, &mut published).await;
+        gate.send_replace(0);
+        for body in &bodies {
+            for tenant in tenants.clone() {
+                servers
+                    .publisher
+                    .event("message.sent", &format!("w{tenant}"), &published.to_string(), body.as_bytes())
+                    .await;
+                published += 1;
+            }
+        }
+        slow.wait_for(750, TIMEOUT).await;
+        let during = small_rate(&servers, &fast, &mut published).await;
+        let beside = small_rate(&servers, &fast, &mut published).await;
+        rounds.push((during / alone, beside / alone));
+        publish(&servers.publisher, 1..2, published..published + 1, 250_000).await;
+        published += 1;
+        until_received(&fast, 1).await;
+        in_flight = slow.count().max(in_flight);
+        gate.send_replace(usize::MAX);
+        until_received(&slow, lanes).await;
+    }
     report(&[
         ("lanes", lanes.into()),
+        ("rounds", rounds.len().into()),
         ("in flight", in_flight.into()),
         ("MiB of serve at most", peak_mib(&process).into()),
-        ("neighbour's rate while they start", (during / alone).into()),
-        ("neighbour's rate afterwards", (beside / alone).into()),
+        ("neighbour's rate while they start", median_and_range(rounds.iter().map(|(during, _)| *during))),
+        ("neighbour's rate afterwards", median_and_range(rounds.iter().map(|(_, beside)| *beside))),
     ]);
     assert!(in_flight <= 1_100 && peak_mib(&process) < 700);
-    assert_eq!(arrived, lanes);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -206,28 +280,40 @@ async fn single_events_for_a_full_backlog_cost_little_more_than_below_its_limit(
     until_routed(&process, 9_500).await;
     let below = cost_of(&servers, 9_500..10_000, ms(10)).await;
     let full = cost_of(&servers, 10_000..10_500, ms(10)).await;
-    report_costs(below, full);
+    report_costs(&[(below, full)]);
     assert!(full[1] <= 2.0 * below[1]);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_handover_near_the_end_of_a_long_backlog_succeeds_when_it_is_repeated() {
+async fn one_request_hands_over_near_the_end_of_a_long_backlog() {
     let (servers, receiver) = (Servers::start(0).await, Receiver::ok().await);
-    let installation = servers.installation().with("RECADERO_BACKLOG_MAX_EVENTS", "1000000");
-    let process = installation.with("RECADERO_AMQP_PREFETCH", "1000").serve().await;
+    let installation = servers.installation().with("RECADERO_PARTITIONS", &PARTITIONS);
+    let installation = installation.with("RECADERO_BACKLOG_MAX_EVENTS", "1000000");
+    let process = installation.with("RECADERO_BACKLOG_MAX_BYTES", "1GiB").serve().await;
     let path = create_disabled(&process, &receiver, 1).await;
-    let events = sized(10_000, 900_000);
-    for first in (0..events).step_by(5_000) {
-        publish_spread(&servers, first..first + 5_000).await;
-        until_routed(&process, first + 5_000).await;
-    }
+    let events = 900_000;
+    append_directly(&servers.redis, events).await;
     let after = json!({"after": (events - 3).to_string()});
-    let mut requests = 1;
-    while process.api("POST", &format!("{path}/enable"), Some(&after)).await.0 == 503 {
-        requests += 1;
-        assert!(requests < 30, "the requests make no progress");
-    }
+    let started = Instant::now();
+    let (status, body) = process.api("POST", &format!("{path}/enable"), Some(&after)).await;
+    report(&[("events", events.into()), ("request", format_duration(started.elapsed()))]);
+    assert_eq!((status, &body["removed"]), (200, &json!(events - 2)), "{body}");
     assert_eq!(received(&receiver, 0, events - 1).await, [events - 2, events - 1]);
-    report(&[("events", events.into()), ("requests", requests.into())]);
+}
+
+/// Stores events for `w0`. Through RabbitMQ, so many would take minutes.
+async fn append_directly(redis: &Redis, events: usize) {
+    let mut options = store_options(redis);
+    options.policy.limits.backlog_events = 1_000_000;
+    options.policy.limits.backlog_bytes = 1 << 30;
+    let policy = options.policy.clone();
+    let store = RedisStore::open(options, Telemetry::default()).await.unwrap();
+    let fixture = StoreFixture::with_store(Arc::new(store), policy).await;
+    let mut event = fixture.event("w0", "0", contact(1)).await;
+    event.body = json!({"filler": incompressible(200)}).to_string().into();
+    for first in (0..events).step_by(1_000) {
+        let numbered = |number: usize| Append { id: ev(&number.to_string()), ..event.clone() };
+        fixture.append(&Vec::from_iter((first..first + 1_000).map(numbered))).await;
+    }
 }
