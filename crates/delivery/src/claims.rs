@@ -94,8 +94,16 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
 /// background.
 pub async fn claim(context: &WorkerContext, requests: &[ClaimRequest], requested_at: Duration) -> Vec<Claim> {
     for _ in 0..CLAIM_TRIES_MAX {
-        match context.components.store.claim(requests).await {
-            Ok(claims) => return claims,
+        let mut cache: Vec<_> = requests.iter().map(|request| context.known_configs.latest(&request.lane)).collect();
+        match context.components.store.claim_cached(requests, &mut cache).await {
+            Ok(claims) => {
+                for (request, cached) in requests.iter().zip(cache) {
+                    if let Some(cached) = cached {
+                        context.known_configs.put(&request.lane, cached);
+                    }
+                }
+                return claims;
+            }
             Err(StoreError::Refused(_)) if requests.len() > 1 => {
                 return claim_one_by_one(&context.components.store, requests).await;
             }

@@ -7,8 +7,8 @@
 //!   soon as the store has probably executed the previous one ([`round_trips`]).
 //! - An outcome is *urgent* if events wait behind it in its lane, or if the attempt failed. Others wait for up to
 //!   [`SHARE_WITHIN`] for company. They also leave with the next append of this process, which wakes Redis anyway.
-//! - A lane is *quiet* if this process has appended its only event, and none since. Its next event will come through this
-//!   process too, so its outcome can wait until then, for up to [`QUIET_SHARE_WITHIN`].
+//! - The outcome of a lane that is [*quiet*](quiet_lanes) waits for up to [`QUIET_SHARE_WITHIN`]. Its worker keeps a permit
+//!   meanwhile, so that wait ends when other lanes need the permit, and at shutdown.
 //!
 //! If a call fails, the same group is sent again until the store answers. That is safe because commits are idempotent.
 //! A lease that has expired can still commit, unless another process has claimed the lane.
@@ -19,10 +19,10 @@
 //! Rejected: a connection per worker, which costs a round trip for each attempt
 //! (`docs/design.md#shared-calls`).
 
+mod quiet_lanes;
 mod round_trips;
 
-use std::collections::HashSet;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -34,6 +34,7 @@ use recadero_core::store::{Result, StoreError};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
+use self::quiet_lanes::QuietLanes;
 use self::round_trips::RoundTrips;
 use crate::components::Components;
 use crate::memory::Histories;
@@ -55,10 +56,7 @@ const DISTANT_CALLS_IN_FLIGHT_MAX: usize = 32;
 const SHARE_WITHIN: Duration = Duration::from_millis(1);
 
 /// The same for a quiet lane.
-const QUIET_SHARE_WITHIN: Duration = Duration::from_millis(5);
-
-/// The maximum number of quiet lanes of a call group. If there are more, all are forgotten.
-const QUIET_LANES_MAX: usize = 4_096;
+const QUIET_SHARE_WITHIN: Duration = Duration::from_millis(25);
 
 /// The pause after the first failed call. It doubles with each further failure, up to the maximum.
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -74,6 +72,7 @@ pub struct CommitQueue {
     groups: Arc<[GroupQueue]>,
     components: Components,
     histories: Arc<Histories>,
+    is_hurried: Arc<AtomicBool>,
 }
 
 #[derive(Default)]
@@ -92,7 +91,7 @@ struct QueueState {
     send_at: Option<Instant>,
     /// Whether any of them belongs to a lane that is not quiet.
     leaves_with_append: bool,
-    quiet_lanes: HashSet<LaneId>,
+    quiet_lanes: QuietLanes,
     /// The number of tasks that send calls, and how many of them have none in flight.
     senders: usize,
     idle_senders: usize,
@@ -110,7 +109,7 @@ impl CommitQueue {
     /// Creates the queues for a store with this number of partitions.
     pub fn new(partitions: u16, components: Components) -> Self {
         let groups = (0..partitions.max(1)).map(|_| GroupQueue::default()).collect();
-        Self { groups, components, histories: Arc::default() }
+        Self { groups, components, histories: Arc::default(), is_hurried: Arc::default() }
     }
 
     /// The histories that the commits add to.
@@ -127,7 +126,7 @@ impl CommitQueue {
         let group = self.group(partition);
         let starts_call = {
             let mut queue = group.lock();
-            let is_quiet = queue.quiet_lanes.contains(&commit.lane);
+            let is_quiet = queue.quiet_lanes.contains(&commit.lane) && !self.is_hurried.load(Ordering::Relaxed);
             queue.leaves_with_append |= !is_quiet;
             queue.waiting.push(commit.lane.workspace.clone(), PendingCommit { commit, ended_at, reply });
             let is_full = queue.waiting.len() >= COMMITS_PER_CALL_MAX;
@@ -158,7 +157,7 @@ impl CommitQueue {
     pub fn before_append<'a>(&self, partition: Partition, lanes: impl Iterator<Item = &'a LaneId>) {
         let group = self.group(partition);
         let mut queue = group.lock();
-        let were_quiet = lanes.filter(|lane| queue.quiet_lanes.remove(*lane)).count();
+        let were_quiet = lanes.filter(|lane| queue.quiet_lanes.remove(lane)).count();
         if were_quiet > 0 || queue.leaves_with_append {
             group.send_within(&mut queue, Duration::ZERO);
         }
@@ -167,10 +166,24 @@ impl CommitQueue {
     /// Records that this process has appended the only events of lanes of this partition's group.
     pub fn mark_quiet(&self, partition: Partition, lanes: impl Iterator<Item = LaneId>) {
         let mut queue = self.group(partition).lock();
-        if queue.quiet_lanes.len() >= QUIET_LANES_MAX {
-            queue.quiet_lanes.clear();
+        for lane in lanes {
+            queue.quiet_lanes.insert(lane);
         }
-        queue.quiet_lanes.extend(lanes);
+    }
+
+    /// Records that a claim has leased the only event of a lane.
+    pub fn mark_claimed(&self, partition: Partition, lane: &LaneId) {
+        self.group(partition).lock().quiet_lanes.record_claim(lane, Instant::now());
+    }
+
+    /// While the queue is hurried, no lane counts as quiet. The outcomes that wait when it begins are sent at once.
+    pub fn set_hurried(&self, is_hurried: bool) {
+        let was_hurried = self.is_hurried.swap(is_hurried, Ordering::Relaxed);
+        if is_hurried && !was_hurried {
+            for group in self.groups.iter() {
+                group.send_within(&mut group.lock(), Duration::ZERO);
+            }
+        }
     }
 
     /// Whether a failed call of this partition's group is being repeated. No lane of the partition may be claimed in that

@@ -7,7 +7,6 @@
 //! Rejected: workers that compete for a shared queue. All lanes would share its lock, and nothing would see which
 //! attempt is the oldest (`docs/design.md#one-lease-per-lane`).
 
-mod known_configs;
 mod lanes;
 #[cfg(test)]
 mod tests;
@@ -34,7 +33,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use self::known_configs::{KnownConfigs, RoutingVersions};
 use self::lanes::{LaneState, Lanes, PendingWake, Worker};
 use self::timers::Timers;
 pub use self::waker::Waker;
@@ -44,6 +42,7 @@ use crate::cold_starts::ColdStarts;
 use crate::commits::CommitQueue;
 use crate::components::Components;
 use crate::egress::postponed::PostponedLanes;
+use crate::known_configs::{KnownConfigs, RoutingVersions};
 use crate::large_events::{self, LargeEvents};
 use crate::members::Members;
 use crate::memory::Delays;
@@ -87,13 +86,7 @@ enum SchedulerEvent {
     /// An append leased lanes, each with a reserved permit. With each lease is whether the append had more events for its lane.
     PreLeased { leases: Vec<(PreLease, bool)>, routings: RoutingVersions, requested_at: Duration },
     /// A claim returned. `claims` is empty if it failed.
-    Claimed {
-        pool: Pool,
-        requests: Vec<ClaimRequest>,
-        claims: Vec<Claim>,
-        routings: RoutingVersions,
-        requested_at: Duration,
-    },
+    Claimed { pool: Pool, requests: Vec<ClaimRequest>, claims: Vec<Claim>, requested_at: Duration },
     /// A worker left its lane.
     Yielded { lane: LaneId, yielded: Yielded },
     /// Lanes that have waited for memory are ready.
@@ -111,7 +104,6 @@ pub struct Scheduler {
     lanes: Lanes,
     /// The order in which queued lanes get permits.
     ready: PerPool<ReadyQueue>,
-    known_configs: KnownConfigs,
     cold_starts: ColdStarts,
     /// Cold lanes that wait for their start, and how many of them each partition has.
     delayed: Timers,
@@ -153,6 +145,7 @@ impl Scheduler {
             policy: options.policy.clone(),
             partitions: options.partitions,
             commits,
+            known_configs: KnownConfigs::default(),
             endpoints,
             members,
             contended: PerPool::default(),
@@ -165,9 +158,7 @@ impl Scheduler {
         let permits = Permits::new(options.inflight_max, options.slow_max);
         let mut random = StdRng::from_seed(options.seed);
         let events = mpsc::unbounded_channel();
-        let known_configs = KnownConfigs::default();
         let waker = Waker {
-            known_configs: known_configs.clone(),
             ready_notifications: sender,
             events: events.0.clone(),
             context: context.clone(),
@@ -181,7 +172,6 @@ impl Scheduler {
             grace: options.grace,
             lanes: Lanes::default(),
             ready: PerPool::from_fn(ReadyQueue::new),
-            known_configs,
             cold_starts: ColdStarts::default(),
             delayed: Timers::default(),
             delayed_counts: vec![0; options.partitions.into()],
@@ -251,6 +241,7 @@ impl Scheduler {
     /// Waits for attempts in progress to end and to be recorded. No new attempt starts.
     async fn drain(mut self) {
         self.context.draining.store(true, Ordering::SeqCst);
+        self.context.commits.set_hurried(true);
         let until = Instant::now() + self.grace;
         // Appends in progress may still lease lanes. No further append gets a reservation.
         let permits = self.permits.pool(Pool::Healthy);
@@ -294,7 +285,7 @@ impl Scheduler {
 
     fn handle_event(&mut self, event: SchedulerEvent) {
         match event {
-            SchedulerEvent::Claimed { pool, requests, claims, routings, requested_at } => {
+            SchedulerEvent::Claimed { pool, requests, claims, requested_at } => {
                 self.claiming[pool] -= requests.len();
                 if claims.iter().all(|claim| matches!(claim, Claim::Unavailable)) {
                     // The claim has changed nothing, so another poll may return the same lanes.
@@ -303,7 +294,10 @@ impl Scheduler {
                 for (at, request) in requests.iter().enumerate() {
                     match claims.get(at) {
                         Some(Claim::Leased(lease)) => {
-                            self.known_configs.insert(&lease.lane, &routings, &lease.config);
+                            if lease.pool == Pool::Healthy && !lease.has_more {
+                                let partition = Partition::of(&lease.lane.workspace, self.context.partitions);
+                                self.context.commits.mark_claimed(partition, &lease.lane);
+                            }
                             if self.lanes.defer_lease(&lease.lane, lease.token) {
                                 // A worker has started since the claim was sent.
                                 self.permits.release(pool, &lease.lane.workspace);
@@ -498,6 +492,9 @@ impl Scheduler {
             let waits_for_claims = self.claiming[pool] >= CLAIMING_MAX && self.permits.free_for_all(pool) > 0;
             let is_contended = !self.ready[pool].is_empty() && !waits_for_claims;
             self.context.contended[pool].store(is_contended, Ordering::Relaxed);
+            if pool == Pool::Healthy {
+                self.context.commits.set_hurried(is_contended);
+            }
         }
         let can_take_more = |pool: Pool| self.permits.free(pool) > 0 && self.ready[pool].is_empty();
         let has_more = self.truncated.iter().any(|(_, pool)| can_take_more(*pool));
@@ -515,7 +512,7 @@ impl Scheduler {
             self.request_claim(pool, lane, &mut requests);
         }
         if !requests.is_empty() {
-            self.claim_all(pool, requests, &RoutingVersions::default());
+            self.claim_all(pool, requests);
         }
     }
 
@@ -536,8 +533,8 @@ impl Scheduler {
         requests.push(ClaimRequest { lane, token, config: None, takeover_until_ms });
     }
 
-    /// Claims lanes. Each of them already has a permit of `pool`. `routings` are those of the append that has leased them.
-    fn claim_all(&mut self, pool: Pool, requests: Vec<ClaimRequest>, routings: &RoutingVersions) {
+    /// Claims lanes. Each of them already has a permit of `pool`.
+    fn claim_all(&mut self, pool: Pool, requests: Vec<ClaimRequest>) {
         let mut groups: BTreeMap<u16, Vec<ClaimRequest>> = BTreeMap::new();
         for request in requests {
             let partition = Partition::of(&request.lane.workspace, self.context.partitions);
@@ -545,18 +542,18 @@ impl Scheduler {
         }
         for group in groups.values() {
             for chunk in group.chunks(CLAIMS_PER_CALL_MAX) {
-                self.claim(pool, chunk.to_vec(), routings.clone());
+                self.claim(pool, chunk.to_vec());
             }
         }
     }
 
-    fn claim(&mut self, pool: Pool, requests: Vec<ClaimRequest>, routings: RoutingVersions) {
+    fn claim(&mut self, pool: Pool, requests: Vec<ClaimRequest>) {
         let (context, events) = (self.context.clone(), self.events.0.clone());
         self.claiming[pool] += requests.len();
         self.tasks.spawn(async move {
             let requested_at = context.components.clock.monotonic();
             let claims = claims::claim(&context, &requests, requested_at).await;
-            if let Err(unsent) = events.send(SchedulerEvent::Claimed { pool, requests, claims, routings, requested_at })
+            if let Err(unsent) = events.send(SchedulerEvent::Claimed { pool, requests, claims, requested_at })
                 && let SchedulerEvent::Claimed { claims, .. } = unsent.0
             {
                 claims::give_back(context, claims::leases(&claims)).await;
@@ -617,7 +614,7 @@ impl Scheduler {
                 self.permits.release(Pool::Healthy, &lane.workspace);
                 continue;
             }
-            match self.known_configs.get(lane, routings) {
+            match self.context.known_configs.get(lane, routings) {
                 Some(config) if config.version == *config_version => {
                     // A batch takes the events that were appended with its head.
                     let lease = Lease { has_more: has_more && config.batch.is_some(), ..lease.lease(config) };
@@ -632,7 +629,7 @@ impl Scheduler {
             }
         }
         // A claim with the token of the lease returns the same lease with its configuration.
-        self.claim_all(Pool::Healthy, unknown_configs, routings);
+        self.claim_all(Pool::Healthy, unknown_configs);
     }
 
     /// Continues with a lane that was leased before the lane's previous worker had ended.
@@ -642,7 +639,7 @@ impl Scheduler {
             return;
         }
         let request = ClaimRequest { lane, token, config: None, takeover_until_ms: 0 };
-        self.claim_all(Pool::Healthy, vec![request], &RoutingVersions::default());
+        self.claim_all(Pool::Healthy, vec![request]);
     }
 }
 

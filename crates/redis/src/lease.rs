@@ -17,8 +17,8 @@ use recadero_core::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
-    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, LEASE_MARGIN, Lease, LeaseStore, Pool,
-    Postponement, ReadAhead, Token,
+    CachedConfig, Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, LEASE_MARGIN, Lease, LeaseStore,
+    Pool, Postponement, ReadAhead, Token,
 };
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Config;
@@ -51,7 +51,11 @@ impl LeaseStore for RedisStore {
     }
 
     async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
-        self.timed(StoreOperation::Claim, self.claim_lanes(requests)).await
+        self.claim_cached(requests, &mut vec![None; requests.len()]).await
+    }
+
+    async fn claim_cached(&self, requests: &[ClaimRequest], cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
+        self.timed(StoreOperation::Claim, self.claim_lanes(requests, cache)).await
     }
 
     async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {
@@ -133,20 +137,28 @@ impl RedisStore {
         Ok(found)
     }
 
-    pub(super) async fn claim_lanes(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
+    pub(super) async fn claim_lanes(
+        &self,
+        requests: &[ClaimRequest],
+        cache: &mut [Option<CachedConfig>],
+    ) -> Result<Vec<Claim>> {
         let mut claims = Vec::with_capacity(requests.len());
         for requests in distinct_lanes(requests, |request| &request.lane) {
-            claims.extend(self.claim_group(requests).await?);
+            let cache = &mut cache[claims.len()..];
+            claims.extend(self.claim_group(requests, cache).await?);
         }
         Ok(claims)
     }
 
-    async fn claim_group(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
+    async fn claim_group(&self, requests: &[ClaimRequest], cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
         let (frame, order) = self.lanes_in_order(requests, |request| &request.lane);
         let request = |position: &usize| {
             let ClaimRequest { token, ref config, takeover_until_ms, .. } = requests[*position];
-            let known_version = config.as_ref().map_or(0, |config| config.version);
-            ClaimArguments { token: token_bytes(token), known_version, takeover_until_ms }.to_bytes()
+            let (known_version, known_routing) = match &cache[*position] {
+                Some(cached) => (cached.config.version, cached.routing_version.to_string()),
+                None => (config.as_ref().map_or(0, |config| config.version), String::new()),
+            };
+            ClaimArguments { token: token_bytes(token), known_version, takeover_until_ms, known_routing }.to_bytes()
         };
         let Layout { keys, lanes: places, .. } = frame.layout(ClaimLanes::script(), &self.keys);
         let claim = ClaimLanes {
@@ -157,13 +169,18 @@ impl RedisStore {
         let replies = self.connections.run(&ScriptCall::with(self.context(), keys, &claim)).await?;
         let mut claims = vec![Claim::Unavailable; requests.len()];
         for (position, reply) in order.into_iter().zip(replies) {
-            claims[position] = self.read_claim(&requests[position], reply)?;
+            claims[position] = self.read_claim(&requests[position], &mut cache[position], reply)?;
         }
         Ok(claims)
     }
 
-    fn read_claim(&self, request: &ClaimRequest, reply: ClaimReply) -> Result<Claim> {
-        let ClaimReply { result, lease, metadata, body, shared_body, config, wait_ms } = reply;
+    fn read_claim(
+        &self,
+        request: &ClaimRequest,
+        cached: &mut Option<CachedConfig>,
+        reply: ClaimReply,
+    ) -> Result<Claim> {
+        let ClaimReply { result, lease, metadata, body, shared_body, config, routing_version, wait_ms } = reply;
         match result {
             ClaimCode::Held => return Ok(Claim::Held),
             ClaimCode::Unavailable => return Ok(Claim::Unavailable),
@@ -173,9 +190,14 @@ impl RedisStore {
         let lease = LeaseReply::decode(&mut &lease[..]).ok_or_else(|| corrupt("a lease"))?;
         let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
         let event = self.published_event(&request.lane.workspace, stored)?;
-        let config = match (&request.config, config) {
-            (Some(cached), config) if config.is_empty() => cached.clone(),
-            (_, config) => self.read_config(&request.lane, &config)?,
+        let known = cached.as_ref().map(|cached| &cached.config).or(request.config.as_ref());
+        let config = match known {
+            Some(known) if config.is_empty() => known.clone(),
+            _ => {
+                let config = self.read_config(&request.lane, &config)?;
+                *cached = Some(CachedConfig { routing_version, config: config.clone() });
+                config
+            }
         };
         let lease = lease.into_lease(&request.lane, request.token, config, Arc::new(event), ReadAhead::default());
         Ok(Claim::Leased(Box::new(lease)))

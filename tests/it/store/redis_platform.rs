@@ -10,8 +10,8 @@ use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::MaintenanceStore;
 use recadero::store::append::{AppendOptions, ReservedPermits};
-use recadero::store::lease::{DueQuery, NextStep, Pool};
-use recadero::store::records::{Retention, Workspace};
+use recadero::store::lease::{ClaimRequest, DueQuery, NextStep, Pool};
+use recadero::store::records::{Config, Retention, Workspace};
 use recadero::store::redis::{Options, RedisStore};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
@@ -22,7 +22,9 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::backends::{ALL_PARTITIONS, open_redis, redis_options};
 use super::redis_data::key;
-use super::store_fixture::{HOUR, SECOND, StoreFixture, counts, due_round, ep, ev, lane, partition_of, ws};
+use super::store_fixture::{
+    HOUR, SECOND, StoreFixture, counts, due_round, ep, ev, expect_leased, lane, partition_of, ws,
+};
 use crate::deliverer_fixture::{self, DelivererFixture};
 use crate::fixtures::{endpoint_config, workspace_on};
 use crate::rig::redis::Redis;
@@ -177,6 +179,33 @@ async fn a_full_append_leases_its_lanes_with_their_configurations_and_four_calls
     // The process also checks the server by real time.
     assert!((4..8).contains(&calls), "{calls} calls");
     assert_eq!(fixture.store.due(&queries).await.unwrap().concat().len(), 512);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_claim_gets_a_configuration_again_only_after_it_may_have_changed() {
+    let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
+    let mut cache = [None];
+    let mut claim = async |id| {
+        let lane = fixture.publish(&[id]).await.ready.remove(0);
+        let request = [ClaimRequest::new(lane, fixture.token(), None)];
+        let mut earlier_cache = cache.clone();
+        let lease = expect_leased(fixture.store.claim_cached(&request, &mut cache).await.unwrap().remove(0));
+        // A repeated claim does not take the fast path.
+        let again = expect_leased(fixture.store.claim_cached(&request, &mut earlier_cache).await.unwrap().remove(0));
+        assert_eq!(again.config, lease.config);
+        fixture.deliver(&lease).await;
+        lease.config
+    };
+    let first = claim("1").await;
+    assert!(Arc::ptr_eq(&first, &claim("2").await));
+
+    let workspace = lane("ep_a").workspace;
+    let successor = Config { url: "https://successor.test/".to_owned(), ..Config::clone(&first) };
+    fixture.store.delete_endpoint(&workspace, &ep("ep_a")).await.unwrap();
+    fixture.store.put_endpoint(&workspace, &ep("ep_a"), &successor).await.unwrap();
+    let third = claim("3").await;
+    assert_eq!((third.version, &third.url), (first.version, &successor.url));
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -69,6 +69,13 @@ pub trait LeaseStore: Send + Sync {
     ///   again.** The lane becomes *waiting* until the retry.
     async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>>;
 
+    /// Like [`Self::claim`], with an entry of the claimer's cache for each request. The store need not send a configuration whose
+    /// routing version is still the current one. If it sends one, it may replace the entry.
+    #[doc(hidden)]
+    async fn claim_cached(&self, requests: &[ClaimRequest], _cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
+        self.claim(requests).await
+    }
+
     /// Lets a lease last for `timeout` and [`LEASE_MARGIN`] from now, which can be longer or shorter than before. A worker
     /// calls this before an attempt whose time limit is not that of the policy.
     ///
@@ -207,6 +214,14 @@ impl ClaimRequest {
     pub fn new(lane: LaneId, token: Token, config: Option<Arc<Config>>) -> Self {
         Self { lane, token, config, takeover_until_ms: u64::MAX }
     }
+}
+
+/// The configuration that an endpoint had under one version of its workspace's routing.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct CachedConfig {
+    pub routing_version: u64,
+    pub config: Arc<Config>,
 }
 
 /// The result of a claim.

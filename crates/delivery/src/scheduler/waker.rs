@@ -20,8 +20,8 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::SchedulerEvent;
-use super::known_configs::{KnownConfigs, RoutingVersions};
 use crate::claims;
+use crate::known_configs::RoutingVersions;
 use crate::permits::PoolPermits;
 use crate::worker::WorkerContext;
 
@@ -40,7 +40,6 @@ pub struct Waker {
     pub(super) context: Arc<WorkerContext>,
     /// The permits for healthy lanes.
     pub(super) permits: Arc<PoolPermits>,
-    pub(super) known_configs: KnownConfigs,
     pub(super) random: Arc<Mutex<StdRng>>,
 }
 
@@ -131,12 +130,16 @@ impl PermitReservation for Reservation {
     }
 
     fn unknown_configs(&self) -> BTreeSet<LaneId> {
-        self.lanes.keys().filter(|lane| self.waker.known_configs.get(lane, &self.routings).is_none()).cloned().collect()
+        self.lanes
+            .keys()
+            .filter(|lane| self.waker.context.known_configs.get(lane, &self.routings).is_none())
+            .cloned()
+            .collect()
     }
 
     fn use_configs(&self, configs: Vec<(LaneId, Arc<Config>)>) {
         for (lane, config) in &configs {
-            self.waker.known_configs.insert(lane, &self.routings, config);
+            self.waker.context.known_configs.insert(lane, &self.routings, config);
         }
     }
 

@@ -13,8 +13,8 @@ use recadero_core::clock::millis;
 use recadero_core::ids::LaneId;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
-    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, NextStep, Postponement,
-    Token,
+    CachedConfig, Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, NextStep,
+    Postponement, Token,
 };
 
 use super::MemoryStore;
@@ -40,6 +40,11 @@ impl LeaseStore for MemoryStore {
             claim.unwrap_or(Claim::Unavailable)
         };
         Ok(in_order_of_lanes(requests, |request| &request.lane, claim))
+    }
+
+    /// Every lease shares the stored configuration, so a cache would save nothing.
+    async fn claim_cached(&self, requests: &[ClaimRequest], _: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
+        self.claim(requests).await
     }
 
     async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {

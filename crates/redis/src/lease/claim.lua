@@ -6,9 +6,17 @@
 --@keys endpoint key
 --@keys lane queue
 --@records place claim_request endpoint lane attempt lease
---@constants METADATA_SEQ
+--@constants METADATA_SEQ FIRST_ROUTING_VERSION
 --@include time policy states names shared_bodies
-local claims, entitled = {}, {}
+local claims, entitled, routing_versions = {}, {}, {}
+
+-- Reads a workspace's entries of `entitled` and `routing_versions`, unless they are there.
+local function read_workspace_once(key)
+  if routing_versions[key] then return end
+  local fields = call('HMGET', key, 'plan', 'routing_version')
+  local plan, routing_version = unpack(fields, 1, 2)
+  entitled[key], routing_versions[key] = includes_webhooks(plan), routing_version or FIRST_ROUTING_VERSION
+end
 
 -- Leases a lane in the usual case: it is ready, and nothing restricts it. Otherwise returns nil, and has written nothing.
 local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lane_id, request)
@@ -21,16 +29,18 @@ local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lan
     fields_of_endpoint(whole_endpoint(records[1]), 'is_enabled enable_epoch config_version counted_failures is_restricted')
   local is_ready = state == READY and pool == HEALTHY and attempt == NO_ATTEMPT and due_ms > 0 and due_ms <= now
   if not is_ready or is_enabled == 0 or is_restricted == 1 then return nil end
-  if entitled[workspace_at] == nil then entitled[workspace_at] = includes_webhooks(call('HGET', KEYS[workspace_at], 'plan')) end
-  if not entitled[workspace_at] then return nil end
+  read_workspace_once(KEYS[workspace_at])
+  if not entitled[KEYS[workspace_at]] then return nil end
 
   -- The list must end behind its only event. Reading one element more shows that without a further command.
   local head = call('LRANGE', queue, decimal(2 * kept_events), decimal(2 * kept_events + 2))
   local length = waiting_events == 1 and 2 * kept_events + #head or call('LLEN', queue)
   if #head < 2 or length ~= 2 * (kept_events + waiting_events) then return nil end
-  local token, known_version = fields_of_claim_request(request, 'token known_version')
+  local token, known_version, known_routing = fields_of_claim_request(request, 'token known_version known_routing')
   local shared_body = head[2] == '' and shared_body_of({bodies = KEYS[partition_at + PARTITION_BODIES]}, head[1])
-  local config = known_version ~= config_version and call('HGET', KEYS[workspace_at + WORKSPACE_CONFIGS], endpoint_id({key = key}))
+  local routing_version = routing_versions[KEYS[workspace_at]]
+  local is_known = known_version == config_version and (known_routing == routing_version or known_routing == '')
+  local config = not is_known and call('HGET', KEYS[workspace_at + WORKSPACE_CONFIGS], endpoint_id({key = key}))
 
   attempt = make_attempt(token, tonumber(string.match(head[1], METADATA_SEQ)), 1, 1)
   call('ZADD', KEYS[partition_at + PARTITION_DUE_HEALTHY], decimal(now + policy.lease_ms), name_of_queue(queue))
@@ -40,7 +50,7 @@ local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lan
   }))
   return claim_reply{
     result = CLAIM_LEASED, lease = make_lease(attempt, enable_epoch, HEALTHY, config_version, kept_events, waiting_events),
-    metadata = head[1], body = head[2], shared_body = shared_body, config = config,
+    metadata = head[1], body = head[2], shared_body = shared_body, config = config, routing_version = config and routing_version,
   }
 end
 
@@ -101,10 +111,14 @@ local function claim(lane, request)
     return claim_reply{result = CLAIM_UNAVAILABLE}
   end
   lease_head(lane, request.token, seq_of(event[1]))
+  read_workspace_once(endpoint.workspace.key)
+  local routing_version = routing_versions[endpoint.workspace.key]
+  local is_known = request.known_version == endpoint.config_version
+    and (request.known_routing == routing_version or request.known_routing == '')
   return claim_reply{
     result = CLAIM_LEASED, lease = lease_of(lane), metadata = event[1], body = event[2],
     shared_body = shared_body_of(endpoint.workspace.partition, event[1]),
-    config = request.known_version ~= endpoint.config_version and config_of(endpoint),
+    config = not is_known and config_of(endpoint), routing_version = not is_known and routing_version,
   }
 end
 

@@ -114,6 +114,8 @@ replies! {
         shared_body: Vec<u8>,
         /// Empty if the caller has it.
         config: Vec<u8>,
+        /// The version of the workspace's routing, if there is a `config`.
+        routing_version: u64,
         /// How long a waiting lane waits.
         wait_ms: u64,
     }

@@ -67,6 +67,8 @@ record! {
         known_version: u64,
         /// The lane is taken from another token only if its lease had ended by this time, in Unix ms.
         takeover_until_ms: u64,
+        /// The routing version under which the caller got its configuration. If it is empty, `known_version` alone decides.
+        known_routing: String,
     }
 }
 

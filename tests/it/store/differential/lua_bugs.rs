@@ -123,7 +123,7 @@ const BUGS: &[Bug] = &[
     (61, "hour = with_attempts(key, hour, duration_bucket, 1)", ""),
     (61, "if not is_ready or is_enabled == 0 or", "if not is_ready or"),
     (61, "if not is_ready or is_enabled == 0 or is_restricted == 1 then", "if not is_ready or is_enabled == 0 then"),
-    (9, "if not entitled[workspace_at] then return nil end", ""),
+    (9, "if not entitled[KEYS[workspace_at]] then return nil end", ""),
     (61, "decimal(-partition.deliveries)", "0"),
     (61, "local name = bodies .. body_id", "local name = bodies"),
     // failures and the error quota

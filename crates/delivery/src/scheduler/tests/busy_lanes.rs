@@ -8,7 +8,7 @@ use recadero_core::store::lease::{ClaimRequest, Pool, Token};
 
 use super::{SchedulerFixture, count_due, lane, stopped, until_given_back};
 use crate::permits::AttemptSlot;
-use crate::scheduler::{RoutingVersions, SchedulerEvent, Worker};
+use crate::scheduler::{SchedulerEvent, Worker};
 use crate::worker::Yielded;
 
 /// A fixture in which an append has leased the lane although its worker has not left it yet.
@@ -58,8 +58,7 @@ async fn a_claim_that_returns_while_the_lane_has_a_worker_waits_for_that_worker(
     let scheduler = &mut fixture.scheduler;
     assert!(scheduler.permits.try_acquire(pool, &lane().workspace));
     scheduler.claiming[pool] += 1;
-    let routings = RoutingVersions::default();
-    scheduler.handle_event(SchedulerEvent::Claimed { pool, requests, claims, routings, requested_at: Duration::ZERO });
+    scheduler.handle_event(SchedulerEvent::Claimed { pool, requests, claims, requested_at: Duration::ZERO });
     assert_eq!(fixture.free(), 11, "only the worker has a permit");
     fixture.scheduler.handle_event(SchedulerEvent::Yielded { lane: lane(), yielded: Yielded::NothingToDo });
     assert_eq!(fixture.run_until(1).await, ["1/1"]);

@@ -1,9 +1,9 @@
-//! The configurations with which pre-leased lanes start without a claim.
+//! The configurations of endpoints that the store need not send again with a lease.
 //!
 //! The version of a configuration does not identify it. An endpoint can be deleted and created again with the same id, and
 //! a failover can lose a change whose version the next change gets. But every change gives the workspace's routing a
 //! version that is never used again. A configuration is therefore known only for the routing version under which the
-//! store sent it. A claim does not know that version, so it always reads the configuration.
+//! store sent it.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,24 +11,24 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use recadero_core::flow::sized_cache::SizedCache;
 use recadero_core::ids::{EndpointId, LaneId, WorkspaceId};
 use recadero_core::store::append::Append;
+use recadero_core::store::lease::CachedConfig;
 use recadero_core::store::records::Config;
 
 /// The maximum memory of the configurations. It has room for some 100,000 usual ones.
 const BYTES_MAX: usize = 128 << 20;
 
-/// The configuration of each endpoint, with the routing version for which it holds. Clones share them.
-#[derive(Clone)]
-pub struct KnownConfigs(Arc<Mutex<Cache>>);
+/// The configuration of each endpoint, with the routing version for which it holds.
+pub struct KnownConfigs(Mutex<Cache>);
 
-type Cache = SizedCache<(WorkspaceId, EndpointId), (u64, Arc<Config>)>;
+type Cache = SizedCache<(WorkspaceId, EndpointId), CachedConfig>;
 
 /// The routing versions with which the events of an append were routed. Cheap to clone.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct RoutingVersions(Arc<BTreeMap<WorkspaceId, Option<u64>>>);
 
 impl Default for KnownConfigs {
     fn default() -> Self {
-        Self(Arc::new(Mutex::new(SizedCache::new(BYTES_MAX))))
+        Self(Mutex::new(SizedCache::new(BYTES_MAX)))
     }
 }
 
@@ -36,19 +36,31 @@ impl KnownConfigs {
     /// The configuration of a lane's endpoint, if it was sent under the routing version of this append.
     pub fn get(&self, lane: &LaneId, routings: &RoutingVersions) -> Option<Arc<Config>> {
         let current = routings.get(&lane.workspace)?;
-        let mut cache = self.lock();
-        let (version, config) = cache.get(&(lane.workspace.clone(), lane.endpoint.clone()))?;
-        (*version == current).then(|| config.clone())
+        let cached = self.latest(lane)?;
+        (cached.routing_version == current).then_some(cached.config)
     }
 
-    /// Records a configuration that the store has sent, with the reply to this append or later.
+    /// The configuration that the store has last sent for a lane's endpoint. Only the store knows whether it still holds.
+    pub fn latest(&self, lane: &LaneId) -> Option<CachedConfig> {
+        self.lock().get(&(lane.workspace.clone(), lane.endpoint.clone())).cloned()
+    }
+
+    /// Records a configuration that the store has sent with the reply to this append.
     pub fn insert(&self, lane: &LaneId, routings: &RoutingVersions, config: &Arc<Config>) {
-        if let Some(version) = routings.get(&lane.workspace) {
-            self.lock().put(
-                (lane.workspace.clone(), lane.endpoint.clone()),
-                (version, config.clone()),
-                config.memory_bytes(),
-            );
+        if let Some(routing_version) = routings.get(&lane.workspace) {
+            self.put(lane, CachedConfig { routing_version, config: config.clone() });
+        }
+    }
+
+    pub fn put(&self, lane: &LaneId, cached: CachedConfig) {
+        let key = (lane.workspace.clone(), lane.endpoint.clone());
+        let mut cache = self.lock();
+        let is_same = |known: &CachedConfig| {
+            known.routing_version == cached.routing_version && Arc::ptr_eq(&known.config, &cached.config)
+        };
+        if !cache.get(&key).is_some_and(is_same) {
+            let bytes = cached.config.memory_bytes();
+            cache.put(key, cached, bytes);
         }
     }
 
