@@ -8,9 +8,12 @@ use recadero_core::message::Message;
 use crate::batch::{AppendContext, Decoder, Item};
 use crate::fair::FairScheduler;
 use crate::rejecter::Rejected;
+use crate::session::PREFETCH_SHARE;
 
 /// With more buffered events than this, workspaces take turns even if each event is cheap. It takes a raised prefetch.
 const LONG_BUFFER: usize = 1_024;
+/// So many events are worth a call of their own.
+const FEW_BELOW: usize = 32;
 /// By how much decoding and decompression may enlarge the buffered events. The broker's client limits only the bytes of messages.
 const INFLATED_BYTES_MAX: usize = 16 << 20;
 /// Maximum number of copies that one batch writes. Redis needs about 20 ms for this many, and
@@ -29,6 +32,7 @@ pub(super) struct EventBuffer {
     undecoded: VecDeque<Message>,
     /// The maximum number of events. Further ones stay in the broker's client.
     events_max: usize,
+    few_below: usize,
     scheduler: FairScheduler,
 }
 
@@ -36,11 +40,17 @@ impl EventBuffer {
     pub(super) fn new(whole_lanes_max: usize, prefetch: u16) -> Self {
         let scheduler = FairScheduler::new(1 + whole_lanes_max as u64);
         let events_max = usize::from(prefetch).max(LONG_BUFFER);
-        Self { events: VecDeque::new(), undecoded: VecDeque::new(), events_max, scheduler }
+        let few_below = FEW_BELOW.min(usize::from(prefetch) / PREFETCH_SHARE);
+        Self { events: VecDeque::new(), undecoded: VecDeque::new(), events_max, few_below, scheduler }
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.events.is_empty()
+    }
+
+    /// Whether there are so few events that they may wait for more, without holding up RabbitMQ.
+    pub(super) fn has_few(&self) -> bool {
+        self.events.len() < self.few_below && !self.has_undecoded()
     }
 
     /// How many more events fit into the buffer.

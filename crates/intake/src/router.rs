@@ -5,7 +5,8 @@
 //! it already has. A router therefore has nothing to save and nothing to undo. Messages that can never be delivered are
 //! published to `recadero.rejected` in parallel, and no event waits for them; see `rejecter.rs`.
 //!
-//! Small batches that follow each other closely share an acknowledgement; see `session.rs`.
+//! Events that arrive shortly after a batch has left wait for each other, because most of a call's cost is fixed. An event after a
+//! quiet spell leaves at once. Small batches also share an acknowledgement; see `session.rs`.
 //!
 //! There are two kinds of errors:
 //!
@@ -52,6 +53,8 @@ pub const STORE_WAIT_MAX: Duration = Duration::from_secs(60);
 pub const WHOLE_LANES_MAX: usize = 128;
 /// Maximum number of events in a batch.
 pub(crate) const BATCH_MAX: usize = 256;
+/// The minimum time from the start of a batch to the start of a small one.
+const APPEND_INTERVAL: Duration = Duration::from_millis(7);
 /// If RabbitMQ delivers nothing for this long, another process's router is probably the active consumer, and takes care
 /// of the events that the store did not accept.
 const IDLE_AFTER: Duration = Duration::from_secs(10);
@@ -285,26 +288,40 @@ impl Router {
     async fn consume(&mut self, session: &mut Session<'_>, stop: &CancellationToken) -> SessionEnd {
         // `resume_at` is set while all buffered events have to wait for the end of a pause.
         let (mut buffer, mut resume_at) = (EventBuffer::new(self.options.whole_lanes_max, self.options.prefetch), None);
+        let mut share_until = Instant::now();
         loop {
             if buffer.has_undecoded() {
                 session.reject(buffer.extend(Vec::new(), &self.decoder()));
             }
+            let waits_for_more = !buffer.is_empty() && buffer.has_few() && Instant::now() < share_until;
+            let leaves_at = if waits_for_more { Some(share_until) } else { resume_at };
             let incoming = tokio::select! {
                 biased;
                 () = stop.cancelled() => {
+                    if waits_for_more {
+                        let batch = Batch::of(buffer.take_batch(BATCH_MAX, &self.append_context()));
+                        if let Err(end) = self.process_batch(session, batch, &mut buffer, stop).await {
+                            return end;
+                        }
+                    }
                     let settled = async { session.await_rejected().await?; session.ack().await };
                     return settled.await.map_or_else(SessionEnd::Broker, |()| SessionEnd::Stopped);
                 }
                 // First, receive everything that has arrived, to give `take_batch` a choice.
                 incoming = session.next(buffer.room()) => incoming,
-                () = Pause::wait_until(resume_at), if !buffer.is_empty() => {
+                () = Pause::wait_until(leaves_at), if !buffer.is_empty() => {
                     let batch = Batch::of(buffer.take_batch(BATCH_MAX, &self.append_context()));
                     if batch.len() == 0 {
                         resume_at = self.pause.ends_at();
                         continue;
                     }
-                    let Err(end) = self.process_batch(session, batch, &mut buffer, stop).await else { continue };
-                    return end;
+                    let left_at = Instant::now();
+                    if let Err(end) = self.process_batch(session, batch, &mut buffer, stop).await {
+                        return end;
+                    }
+                    // Events that are left over have waited already.
+                    share_until = if buffer.is_empty() { left_at + APPEND_INTERVAL } else { left_at };
+                    continue;
                 }
                 () = tokio::time::sleep(IDLE_AFTER), if self.intake_health.is_stopped(self.options.queue) => {
                     self.intake_health.release_queue(self.options.queue);

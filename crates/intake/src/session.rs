@@ -31,7 +31,7 @@ const REFUSED_WAIT_MAX: Duration = Duration::from_secs(10);
 pub(super) const ACK_INTERVAL: Duration = Duration::from_millis(10);
 
 /// An acknowledgement is delayed only while fewer than `prefetch / PREFETCH_SHARE` messages are unacknowledged.
-const PREFETCH_SHARE: usize = 8;
+pub(super) const PREFETCH_SHARE: usize = 8;
 
 /// What a session needs besides its subscription.
 pub(super) struct Context<'a> {

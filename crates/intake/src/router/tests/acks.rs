@@ -1,4 +1,4 @@
-//! Tests of when the router acknowledges events that arrive one after another.
+//! Tests of when the router appends and acknowledges events that arrive one after another.
 
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Failure, Op};
 use super::fixture::RouterFixture;
+use crate::router::APPEND_INTERVAL;
 use crate::session::ACK_INTERVAL;
 
 const MS: Duration = Duration::from_millis(1);
@@ -42,6 +43,17 @@ async fn events_that_follow_each_other_closely_share_an_acknowledgement() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn events_that_follow_each_other_closely_share_an_append() {
+    let fixture = RouterFixture::new().await;
+    publish_and_check(&fixture, 512, 5, async || {
+        let appends = fixture.faults.count(Op::Append);
+        sleep(APPEND_INTERVAL).await;
+        assert_eq!((fixture.broker.depth(), fixture.faults.count(Op::Append)), ((0, 0), appends + 1));
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn waiting_events_use_at_most_an_eighth_of_the_prefetch() {
     let fixture = RouterFixture::new().await;
     publish_and_check(&fixture, 32, 5, async || assert_eq!(fixture.broker.depth(), (0, 0))).await;
@@ -59,7 +71,6 @@ async fn a_rejected_message_is_acknowledged_without_waiting() {
     let fixture = RouterFixture::new().await;
     publish_and_check(&fixture, 512, 1, async || {
         fixture.publish_poison("not json").await;
-        fixture.publish("acme", "acme-1").await;
         sleep(MS).await;
         assert_eq!((fixture.broker.depth(), fixture.broker.rejected().len()), ((0, 0), 1));
     })
@@ -70,6 +81,7 @@ async fn a_rejected_message_is_acknowledged_without_waiting() {
 async fn a_slow_store_does_not_delay_the_acknowledgement_of_stored_events() {
     let fixture = RouterFixture::new().await;
     publish_and_check(&fixture, 512, 5, async || {
+        sleep(APPEND_INTERVAL - 4 * MS).await;
         *fixture.faults.append_duration.lock().unwrap() = 100 * ACK_INTERVAL;
         fixture.publish("acme", "acme-5").await;
         sleep(ACK_INTERVAL).await;
