@@ -28,6 +28,7 @@ mod durability;
 mod enabling;
 mod failover;
 pub mod figures;
+mod idle;
 pub mod installation;
 mod isolation;
 mod ledger;

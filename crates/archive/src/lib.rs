@@ -159,13 +159,14 @@ impl Archive {
     pub async fn run(&self, owner: Option<&dyn Owner>, stop: &CancellationToken) {
         // The store may have other data than in an earlier run.
         self.last_check.forget();
+        let statuses = writer::Statuses::new(self, owner);
         let owned_work = async {
             if let Some(owner) = owner {
-                tokio::join!(biased; self.write(owner), self.keep_house(owner), self.replay(owner));
+                tokio::join!(biased; self.write(owner, &statuses), self.keep_house(owner), self.replay(owner));
             }
         };
         stop.run_until_cancelled(async {
-            tokio::join!(biased; self.limit_journals(), self.watch(owner.is_some()), owned_work)
+            tokio::join!(biased; self.limit_journals(&statuses), self.watch(owner.is_some()), owned_work)
         })
         .await;
         if owner.is_some() {

@@ -1,5 +1,7 @@
 //! Moves the records of the journals into files, and keeps the journals within their limit.
 
+mod statuses;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -11,6 +13,7 @@ use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::format::FORMAT_EVENT_LOG;
 use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
 
+pub(crate) use self::statuses::Statuses;
 use crate::due::{WriteRule, can_wait_for_others};
 use crate::entries::{add_record, is_revision, workspace_of};
 use crate::error::{Error, Result};
@@ -40,10 +43,10 @@ pub const RECORDS_PER_TURN: usize = 256;
 
 impl Archive {
     /// Reports what waits, and cuts the largest journals when that is too much, for ever.
-    pub(crate) async fn limit_journals(&self) {
+    pub(crate) async fn limit_journals(&self, statuses: &Statuses<'_>) {
         loop {
             if let Ok(store) = self.journal() {
-                let journals = self.journals().await;
+                let journals = statuses.look().await;
                 let bytes: u64 = journals.iter().map(|journal| journal.bytes).sum();
                 let bytes_max = self.parts.policy.buffer_bytes;
                 if let Some(lag_ms) = journals.iter().map(JournalStatus::lag_ms).max() {
@@ -57,15 +60,16 @@ impl Archive {
     }
 
     /// Writes the journals that are due, for ever.
-    pub(crate) async fn write(&self, owner: &dyn Owner) {
+    pub(crate) async fn write(&self, owner: &dyn Owner, statuses: &Statuses<'_>) {
         for round in 0.. {
-            let mut due = self.due_journals(owner).await;
+            // An earlier look may show records that the last round has written.
+            let mut due = self.due_journals(owner, statuses.look().await).await;
             // A round ends at a failure, so each begins elsewhere.
             let first = round % due.len().max(1);
             due.rotate_left(first);
             match self.write_segments(&due).await {
                 Ok(true) => {}
-                Ok(false) => tokio::time::sleep(LOOK_EVERY).await,
+                Ok(false) => while self.due_journals(owner, statuses.next_look().await).await.is_empty() {},
                 Err(error) => {
                     self.report(ArchiveWork::Write, &error);
                     tokio::time::sleep(FAILURE_PAUSE).await;
@@ -83,7 +87,7 @@ impl Archive {
         self.journal()?;
         let mut until_ms = None;
         loop {
-            let journals = self.journals().await;
+            let journals = self.all_journals().await;
             let Some(until_ms) = journals.first().map(|first| *until_ms.get_or_insert(first.now_ms)) else {
                 return Ok(());
             };
@@ -95,18 +99,21 @@ impl Archive {
         }
     }
 
+    async fn all_journals(&self) -> Vec<JournalStatus> {
+        self.journals(&self.partitions().collect::<Vec<_>>()).await
+    }
+
     /// The journals that can be read.
-    async fn journals(&self) -> Vec<JournalStatus> {
+    async fn journals(&self, partitions: &[Partition]) -> Vec<JournalStatus> {
         let Ok(store) = self.journal() else { return Vec::new() };
-        let journals = store.journal_status(&self.partitions().collect::<Vec<_>>()).await;
+        let journals = store.journal_status(partitions).await;
         let readable = |journal: std::result::Result<_, _>| {
             journal.map_err(|error| self.report(ArchiveWork::Write, &Error::Store(error))).ok()
         };
         journals.into_iter().filter_map(readable).collect()
     }
 
-    async fn due_journals(&self, owner: &dyn Owner) -> Vec<Partition> {
-        let mut journals = self.journals().await;
+    async fn due_journals(&self, owner: &dyn Owner, mut journals: Vec<JournalStatus>) -> Vec<Partition> {
         journals.retain(|journal| journal.oldest_ms.is_some());
         if journals.is_empty() {
             return Vec::new();

@@ -3,7 +3,7 @@
 //! - **What is due** is done in a pass through each partition every ten seconds. That pass also yields the gauges of the
 //!   oldest events. The other gauges come from counters that are read in every round.
 //! - **The sweep** visits all endpoints, at a fixed rate: a few in every round, a hundred thousand within an hour. It repairs
-//!   lanes, and finds what an older release has left to do.
+//!   lanes, and finds what an older release has left to do. It [rests](sweep_rest) while nothing changes.
 //! - **Replays.** Each round moves some events of every running replay ([`replays`]).
 //! - **Memory.** The sweep also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
 //!   between the rounds. The sweep hurries when memory gets short, and more so while more has to be freed than is known.
@@ -23,6 +23,7 @@
 //!   seconds per thousand.
 //! - The sweep speeds up if a partition has no schedule or the limits have changed, so neither case needs a migration.
 
+mod sweep_rest;
 mod walk;
 
 use std::collections::BTreeMap;
@@ -38,6 +39,7 @@ use recadero_core::store::maintenance::{MaintenanceStep, PartitionStats};
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
 
+use self::sweep_rest::SweepRest;
 use self::walk::{Arrival, Budget, OldestEvents, Walk};
 use crate::components::Components;
 use crate::members::Members;
@@ -105,6 +107,7 @@ async fn run_rounds(
         due_again_at: BTreeMap::new(),
         // If each process began with the first partition, frequent restarts would keep the sweep from the last.
         sweep: Walk::starting_at(Partition((clock.unix_ms() % u64::from(partitions.max(1))) as u16)),
+        sweep_rest: SweepRest::default(),
         swept_in_advance: 0,
         is_filling: false,
         suppressed_notices: None,
@@ -146,6 +149,7 @@ struct Maintenance {
     /// When the next pass over what is due may begin in each partition, in monotonic time.
     due_again_at: BTreeMap<Partition, Duration>,
     sweep: Walk,
+    sweep_rest: SweepRest,
     /// By how many endpoints the sweep has exceeded its rate.
     swept_in_advance: u64,
     /// Whether the memory usage without loans is above [`HURRY_ABOVE_PERMILLE`].
@@ -222,7 +226,10 @@ impl Maintenance {
         } else {
             Budget::new(share.saturating_sub(self.swept_in_advance), DUE_TIME_MAX, ROUND_TIME_MAX)
         };
-        let failures = self.walk(Work::Sweep, mine, &mut budget, stop).await;
+        let now = self.components.clock.monotonic();
+        let mut awake = mine.to_vec();
+        awake.retain(|partition| is_hurried || !self.sweep_rest.is_resting(*partition, now));
+        let failures = self.walk(Work::Sweep, &awake, &mut budget, stop).await;
         let swept = self.swept_in_advance + budget.visited();
         self.swept_in_advance = if is_hurried { 0 } else { swept.saturating_sub(share) };
         self.report_failures(failures).await
@@ -321,6 +328,9 @@ impl Maintenance {
                 if cursor.is_none() && step.next.is_none() {
                     self.due.adopt_last_pass(partition, &self.sweep);
                 }
+                if step.next.is_none() && !step.is_incomplete {
+                    self.sweep_rest.record_pass(partition, now);
+                }
                 self.memory.record(partition, cursor.is_none(), &step).await?;
             }
         }
@@ -333,8 +343,9 @@ impl Maintenance {
         let omissions = Omissions::new(&self.components.telemetry, "gauges");
         let stats =
             partition_reads::read(&**store, &omissions, mine, |it| *it, |some| store.partition_stats(some)).await?;
-        let PartitionStats { backlog_events, held_events, suppressed_notices, endpoints } =
-            stats.into_iter().map(|(_, stats)| stats).sum();
+        let counts: PartitionStats = stats.into_iter().map(|(_, stats)| stats).sum();
+        self.sweep_rest.record_counts(&counts, self.components.clock.monotonic());
+        let PartitionStats { backlog_events, held_events, suppressed_notices, endpoints } = counts;
         // The sum rises when a partition that was passed over returns.
         let previous = self.suppressed_notices.take();
         if !omissions.is_incomplete() {

@@ -4,38 +4,51 @@
 --@include journal_state pause
 --@constants JOURNAL_TTL_MS POSITIONS_PER_MS
 
-local function status(partition)
-  add_deferred_gaps(partition)
+local function read_fields(partition)
+  return call('HMGET', partition.key, 'journal_bytes', 'journal_last_gap', 'journal_trims', 'journal_cleaned_ms',
+    'journal_position', 'set_back_ms', 'journal_gap_of', 'journal_earlier_gap', 'replaces',
+    'journal_expired_ms', 'journal_filed_position', 'journal_filed_erased_ms', 'journal_filed_trims',
+    'journal_removed_bytes', 'journal_gap')
+end
+
+-- The list has expired or was deleted, so the number of its records is unknown.
+local function record_lost_list(partition)
   load_journal(partition)
-  local first = call('LINDEX', partition.journal, 0)
+  local position = tonumber(call('HGET', partition.key, 'journal_position') or 0)
+  add_gap(partition.key, math.floor(position / POSITIONS_PER_MS), now, 0, '')
+  call('HDEL', partition.key, 'journal_cut_until')
+  partition.removed_bytes = partition.bytes
+  save_removed(partition)
+end
+
+local function status(partition)
+  local erasures = 0
+  if call('EXISTS', partition.deferred_gaps, partition.erasures) > 0 then
+    add_deferred_gaps(partition)
+    erasures = call('HLEN', partition.erasures)
+  end
+  local stored = read_fields(partition)
+  local added_bytes, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap, replaces = unpack(stored, 1, 9)
+  local expired_ms, filed_position, filed_erased_ms, filed_trims, removed_bytes, gap = unpack(stored, 10, 15)
+  local bytes = math.max(0, (added_bytes or 0) - (removed_bytes or 0))
+  local first = call('LINDEX', partition.journal, '0')
+  if not first and (bytes > 0 or gap or erasures > 0) then
+    if bytes > 0 then record_lost_list(partition) end
+    -- Only a file can take the gap or the erasures, and a file needs an element. That changes the status.
+    write_journal(partition, {now_text .. ' n'})
+    assert(call('EXISTS', partition.journal) == 1, 'the journal cannot be written')
+    return status(partition)
+  end
   if first and call('PTTL', partition.journal) < JOURNAL_TTL_MS / 2 then
     call('PEXPIRE', partition.journal, JOURNAL_TTL_MS)
   end
-  if not first and partition.bytes > partition.removed_bytes then
-    -- The list has expired or was deleted, so the number of its records is unknown.
-    local position = tonumber(call('HGET', partition.key, 'journal_position') or 0)
-    partition.gap = add_gap(partition.key, math.floor(position / POSITIONS_PER_MS), now, 0, '')
-    call('HDEL', partition.key, 'journal_cut_until')
-    partition.removed_bytes = partition.bytes
-    save_removed(partition)
-  end
-  local erasures = call('HLEN', partition.erasures)
-  if not first and (partition.gap or erasures > 0) then
-    write_journal(partition, {now_text .. ' n'})
-    first = now_text
-  end
-  local stored = call('HMGET', partition.key, 'journal_bytes', 'journal_last_gap', 'journal_trims', 'journal_cleaned_ms',
-    'journal_position', 'set_back_ms', 'journal_gap_of', 'journal_earlier_gap', 'replaces',
-    'journal_expired_ms', 'journal_filed_position', 'journal_filed_erased_ms', 'journal_filed_trims')
-  local added_bytes, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap, replaces = unpack(stored, 1, 9)
-  local expired_ms, filed_position, filed_erased_ms, filed_trims = unpack(stored, 10, 13)
   if replaces and not set_back_ms then
     -- The release of format 5 has adopted the data, at an unknown time.
     set_back_ms = now_text
     call('HSET', partition.key, 'set_back_ms', now_text)
   end
   return journal_reply{
-    bytes = math.max(0, (added_bytes or 0) - partition.removed_bytes), oldest_ms = first and time_of(first),
+    bytes = bytes, oldest_ms = first and time_of(first),
     has_erasures = erasures > 0, last_gap = last_gap, gap_of = gap_of, earlier_gap = earlier_gap, position = position,
     set_back_ms = set_back_ms, trims = trims, cleaned_ms = cleaned_ms, expired_ms = expired_ms,
     filed_position = filed_position, filed_erased_ms = filed_erased_ms, filed_trims = filed_trims,
