@@ -3,7 +3,7 @@
 //! - A lane is quiet if this process has appended its only event, and none since. Its next event will come through this
 //!   process too, and ends the wait.
 //! - If another process appends, nothing announces the next event. Such a lane is quiet if a claim has leased its only event,
-//!   and the previous claim was not recent. So a burst is delayed once, and a steady stream not at all.
+//!   and the previous claim was not recent. So only the second event of a burst is delayed.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
