@@ -20,7 +20,8 @@ use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::history::{EventState, History, LogReach, PastEvent};
 use recadero::store::journal::{Erased, JournalStore, Marked};
 use recadero::store::lease::{
-    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Postponement, Token,
+    CachedConfig, Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Postponement,
+    Token,
 };
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, PartitionStats};
 use recadero::store::memory::MemoryStore;
@@ -582,6 +583,10 @@ impl LeaseStore for Connection {
         let (store, name, requests) = (self.store.clone(), self.process.name.clone(), requests.to_vec());
         let effect = async move { store.claim(&name, requests).await };
         self.process.call_with_faults("claim", effect).await
+    }
+
+    async fn claim_cached(&self, requests: &[ClaimRequest], _: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
+        self.claim(requests).await
     }
 
     async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {
