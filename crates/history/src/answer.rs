@@ -93,10 +93,6 @@ impl<Row, Cursor> Answer<Row, Cursor> {
         Self { rows, missing, next: None, has_stopped_early: false, has_caught_up: false, covers_alone: false }
     }
 
-    pub(crate) fn complete(rows: Vec<Row>) -> Self {
-        Self { rows, covers_alone: true, ..Self::default() }
-    }
-
     /// Whether further rows may follow already.
     pub fn has_more(&self) -> bool {
         self.next.is_some() && !self.has_caught_up

@@ -41,6 +41,11 @@ impl Reader<'_> {
         // The queue comes first: an event that leaves it meanwhile is then in the log.
         let lookup = self.look_up(endpoint, id).await?;
         let (mut records, mut missing) = self.records(endpoint, id, lookup.clone().found()).await?;
+        let in_doubt = missing.gaps().pop().filter(|period| period.until_ms > 0);
+        missing.remove(Cause::Gap);
+        if let Some((archive, period)) = self.parts.archive.zip(in_doubt) {
+            Archived(self, archive).add_gaps(period.since_ms..period.until_ms + 1, &mut missing).await;
+        }
         if let Lookup::Unfinished(progress) = lookup {
             missing.add(ALL_TIME, Cause::NotSearched(Limit::Backlog(progress)));
         }
@@ -147,7 +152,8 @@ impl<'q> Source<Event<'q>> for Archived<'_> {
         missing.add_if(archived.is_incomplete, Cause::Unreadable);
         let has_all = !archived.is_incomplete && self.extent().await?.complete_since_ms() <= archived.received_ms;
         if !has_all {
-            self.add_gaps_since(archived.received_ms, &mut missing).await;
+            // Finding the actual gaps takes another read, which `Reader::event` makes only for what the store lacks too.
+            missing.add(archived.received_ms..ALL_TIME.end, Cause::Gap);
         }
         let covers_alone = has_all && archived.event.is_some() && archived.state.is_some();
         let attempts = Attempts::unite(std::mem::take(&mut archived.attempts));

@@ -11,6 +11,7 @@ use recadero_core::ids::{EndpointId, EventId};
 use recadero_core::store::event_log::{Delivery, EventQuery, LogCursor, LoggedEvent};
 use recadero_core::store::event_state::{Fact, Origin};
 use recadero_core::store::history::EventState;
+use recadero_core::store::journal::Gap;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::replays::{COPY_IDS_MAX, StoredCopy};
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
@@ -49,12 +50,9 @@ impl Reader<'_> {
     }
 
     /// The gaps of the whole log.
-    pub async fn gaps(&self) -> Result<Missing> {
-        let mut missing = Missing::default();
-        if let Some(archive) = self.parts.archive {
-            missing.add_gaps(archive.gaps(self.workspace, ALL_TIME).await?, Cause::Gap);
-        }
-        Ok(missing)
+    pub async fn gaps(&self) -> Result<Vec<Gap>> {
+        let Some(archive) = self.parts.archive else { return Ok(Vec::new()) };
+        archive.gaps(self.workspace, ALL_TIME).await
     }
 
     async fn add_states(&self, events: &mut [LoggedEvent]) {

@@ -1,5 +1,6 @@
 //! What each source has and lacks, whatever the question. Times are in Unix milliseconds.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use futures_util::future::join;
@@ -121,9 +122,9 @@ impl Archived<'_> {
         Ok(Missing::of(since_ms..self.extent().await?.since_ms, Cause::Expired))
     }
 
-    /// Adds the gaps from this time on. A failure does not cost the rows that were read already.
-    pub(crate) async fn add_gaps_since(&self, since_ms: u64, missing: &mut Missing) {
-        match self.1.gaps(self.0.workspace, since_ms..ALL_TIME.end).await {
+    /// Adds the gaps of a period. A failure does not cost the rows that were read already.
+    pub(crate) async fn add_gaps(&self, period: Range<u64>, missing: &mut Missing) {
+        match self.1.gaps(self.0.workspace, period).await {
             Ok(gaps) => missing.add_gaps(gaps, Cause::Gap),
             Err(error) => *missing = Missing::after_failure(error),
         }

@@ -45,11 +45,6 @@ pub(crate) trait Question: Sync {
     fn unite(rows: Vec<Self::Row>) -> Vec<Self::Row> {
         rows
     }
-
-    /// Where to continue if both sources have more.
-    fn nearer(one: Self::Cursor, _other: Self::Cursor) -> Self::Cursor {
-        one
-    }
 }
 
 pub(crate) type AnswerTo<Q> = Answer<<Q as Question>::Row, <Q as Question>::Cursor>;
@@ -105,6 +100,6 @@ impl<'a> Reader<'a> {
 
 fn merge<Q: Question>(first: AnswerTo<Q>, mut second: AnswerTo<Q>) -> AnswerTo<Q> {
     second.rows.extend(first.rows);
-    let next = first.next.into_iter().chain(second.next).reduce(Q::nearer);
+    let next = second.next.or(first.next);
     Answer { next, ..Answer::new(Q::unite(second.rows), first.missing.in_both(second.missing)) }
 }

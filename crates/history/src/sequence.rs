@@ -42,10 +42,6 @@ impl Question for Sequence<'_> {
     fn unite(rows: Vec<PastEvent>) -> Vec<PastEvent> {
         per_number(rows)
     }
-
-    fn nearer(one: u64, other: u64) -> u64 {
-        one.min(other)
-    }
 }
 
 #[async_trait]
@@ -67,12 +63,13 @@ impl<'q> Source<Sequence<'q>> for Archived<'_> {
         let (events, is_damaged) = self.1.history(self.0.workspace, &endpoint.id, after, limit + 1).await?;
         let last_seq = events.last().map_or(0, |last| last.seq);
         let History { events, next } = History::part(events, after, limit, last_seq);
+        let next = next.into_iter().chain(known.next).min();
         let numbers: BTreeSet<_> = events.iter().chain(&known.rows).map(|event| event.seq).collect();
         let mut page = Answer { rows: events, next, ..Answer::default() };
         if numbers.len() < limit && !is_damaged {
             let created_ms = start_of_log_ms(endpoint);
             page.missing = self.expired_since(created_ms).await?;
-            self.add_gaps_since(page.missing.kept_since_ms().unwrap_or(created_ms), &mut page.missing).await;
+            self.add_gaps(page.missing.kept_since_ms().unwrap_or(created_ms)..u64::MAX, &mut page.missing).await;
         }
         page.missing.add_if(is_damaged, Cause::Unreadable);
         Ok(page)

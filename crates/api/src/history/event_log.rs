@@ -11,7 +11,8 @@ use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::event_log::{Delivery, EventQuery, LogCursor, LoggedEvent};
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_ORDERED_LOG};
-use recadero_history::{Cause, Events, Missing};
+use recadero_core::store::journal::Gap;
+use recadero_history::{Cause, Events};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -341,8 +342,7 @@ async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<Str
 }
 
 /// What follows the statement that an event was not found. It is empty unless there is an archive with gaps.
-pub(super) fn sentence_on_gaps(missing: &Missing) -> String {
-    let gaps = missing.gaps();
+pub(super) fn sentence_on_gaps(gaps: &[Gap]) -> String {
     let Some((first, last)) = gaps.first().zip(gaps.last()) else { return String::new() };
     let (since, until) = (rfc3339(first.since_ms), rfc3339(last.until_ms));
     format!(". It may also be in one of the log's gaps between {since} and {until}")

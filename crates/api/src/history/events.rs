@@ -68,8 +68,8 @@ pub struct EventView {
     settings_changed: bool,
     /// All attempts for the event in the log, newest first.
     attempts: Vec<AttemptView>,
-    /// Present and true if attempts or the payload may be missing, because the archive has a gap or cannot be read, or if the
-    /// search of a long queue did not finish.
+    /// Present and true if attempts may be missing, because the archive has a gap or cannot be read, or if the search of a
+    /// long queue did not finish. While the archive cannot be read, the payload may be missing too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     incomplete: bool,
 }
@@ -180,7 +180,7 @@ impl Service {
         let config = self.endpoint(&at.workspace, &at.endpoint).await?.config;
         let mut answer = self.history(&at.workspace).event(&at.endpoint, &at.event).await?;
         let Some(EventRecord { event_type, state, located, attempts }) = answer.rows.pop() else {
-            return Err(Problem::no_event().followed_by(&super::event_log::sentence_on_gaps(&answer.missing)));
+            return Err(Problem::no_event().followed_by(&super::event_log::sentence_on_gaps(&answer.missing.gaps())));
         };
         let (event, place) = located.map_or((None, None), |located| (Some(located.event), located.place));
         let may_read = caller.has(Scopes::PAYLOADS_READ);
