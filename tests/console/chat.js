@@ -84,7 +84,10 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
         await until("the webhook to be disabled", async () => (await first()).disabled);
         await user.open(`/console/workspaces/acme/endpoints/${(await first()).id}`);
         await page.getByText("its channel was not found").first().waitFor();
+        await page.getByText("Everyone in the channel can see it").waitFor();
         await checkPage("chat-deleted");
+        await page.getByRole("link", { name: "Paste a new URL" }).click();
+        await page.getByText("What your team sees in Slack").waitFor();
     });
 
     it("a channel that refuses JSON is offered its format", async () => {
@@ -94,6 +97,7 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
         await service.publish("acme", { event_type: "contact.created" });
         await until("the refusal", async () => (await service.api("GET", `${endpoints}/${id}`)).last_attempt);
         await user.open(`/console/workspaces/acme/endpoints/${id}`);
+        await page.getByText("This URL belongs to a chat service").waitFor();
         await checkPage("chat-offer");
         await page.getByRole("link", { name: "Send readable messages to Slack" }).click();
         await page.getByRole("button", { name: "Save" }).click();

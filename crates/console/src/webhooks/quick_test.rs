@@ -16,6 +16,7 @@ use super::test_event::{sample_type, summary};
 use crate::events::event::exchange::AttemptDetails;
 use crate::frame::flash::Flash;
 use crate::frame::page::Page;
+use crate::texts::Text;
 
 /// The number of the latest attempts among which the test is looked for.
 const ATTEMPTS: usize = 10;
@@ -57,6 +58,7 @@ pub struct QuickTest {
     path: String,
     place: Place,
     event_type: String,
+    hint: Text,
     /// The last test since the endpoint was disabled or changed.
     last: Option<(Flash, AttemptDetails)>,
 }
@@ -87,6 +89,8 @@ impl QuickTest {
             (message, AttemptDetails::new(service, page, &path, endpoint, None, test, false))
         });
         let event_type = sample_type(service, &endpoint.config.events).to_owned();
-        Ok(Some(Self { page: page.clone(), path, place, event_type, last }))
+        let hint =
+            if endpoint.config.format.is_chat() { page.texts.chat.test_hint } else { page.texts.repair.test_hint };
+        Ok(Some(Self { page: page.clone(), path, place, event_type, hint, last }))
     }
 }

@@ -62,6 +62,8 @@ impl HtmlSafe for Story {}
 struct Failure {
     explanation: Explanation,
     accept: Option<AcceptStatus>,
+    /// The form of the webhook, if its chat channel needs a new URL.
+    edit_path: Option<String>,
     /// The result in a few words.
     label: String,
     /// What the receiver wrote, or what the log says about an attempt without a response.
@@ -242,8 +244,16 @@ impl Failure {
         let last = endpoint.last_attempt.as_ref()?;
         let (row, has_response) = (&last.row, last.row.status.is_some());
         let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.remarks, &row.detail) };
+        let mut explanation =
+            Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&service.policy))?;
+        if row.status == Some(400) && format_to_offer(&endpoint.config).is_some() {
+            page.texts.chat.refuses_json.clone_into(&mut explanation.cause);
+            page.texts.chat.change_format.clone_into(&mut explanation.action);
+        }
+        let is_channel_gone = endpoint.config.format.is_chat() && matches!(row.status, Some(404 | 410));
         Some(Self {
-            explanation: Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&service.policy))?,
+            explanation,
+            edit_path: (is_channel_gone && page.may_write()).then(|| format!("{endpoint_path}/edit")),
             accept: AcceptStatus::offer(service, page, endpoint_path, &endpoint.config, row),
             label: result::label(page.texts, row, endpoint.config.timeout_under(&service.policy)),
             text: body::format_text(text.trim()).text,

@@ -18,6 +18,12 @@ texts! {
             es: format!("Enviar mensajes legibles a {service}"),
         }
         offer_short { en: "Send readable messages", es: "Enviar mensajes legibles" }
+        refuses_json {
+            en: "This URL belongs to a chat service, which expects messages instead of raw event data.",
+            es: "Esta URL es de un servicio de chat, que espera mensajes en lugar de los datos del evento.",
+        }
+        change_format { en: "Change the format of this webhook.", es: "Cambia el formato de este webhook." }
+        change_url { en: "Paste a new URL", es: "Pegar una URL nueva" }
         post_test { en: "Post a test message", es: "Publicar un mensaje de prueba" }
         test_hint {
             en: "The test message has invented data. Everyone in the channel can see it.",
