@@ -12,6 +12,7 @@ use crate::service::{Service, StoreKind};
 promises!(
     the_format_is_never_guessed_and_the_language_is_that_of_the_workspace,
     the_success_rule_of_the_service_applies_unless_the_endpoint_has_one,
+    an_error_that_teams_names_in_the_body_of_a_200_is_a_failure,
     a_channel_needs_no_verification_for_as_long_as_it_has_its_format,
     no_reader_sees_or_finds_the_path_of_a_channel,
     no_attempt_shows_a_signature_of_another_body,
@@ -68,6 +69,16 @@ async fn the_success_rule_of_the_service_applies_unless_the_endpoint_has_one(kin
         assert_eq!(test(&service, &path, status, "").await["outcome"], "delivered");
         service.patch(&path, r#"{"success": "200"}"#).await;
         assert_eq!(test(&service, &path, status, "").await["outcome"], "failed");
+    }
+}
+
+async fn an_error_that_teams_names_in_the_body_of_a_200_is_a_failure(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let busy = "Delivery failed: Microsoft Teams endpoint returned HTTP error 429 with ContextId 1";
+    for (format, body, outcome) in [("teams", busy, "failed"), ("teams", "1", "delivered"), ("json", busy, "delivered")]
+    {
+        let path = create(&service, "https://r.example/a", json!(format)).await;
+        assert_eq!(test(&service, &path, 200, body).await["outcome"], outcome, "{format}: {body}");
     }
 }
 

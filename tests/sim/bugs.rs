@@ -385,8 +385,8 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::BusyChannelCounts,
-        file: "crates/memory/src/store/lease/error_quota.rs",
-        correct: "self.commit.is_channel_busy()",
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "commit.is_channel_busy()",
         wrong: "false",
     },
     Patch {

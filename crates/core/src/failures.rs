@@ -32,8 +32,8 @@ impl FailureCause {
     }
 }
 
-/// The endpoint's failed attempts in the quota window that ended at `at_ms` (Unix milliseconds), newest first. Test events
-/// and split batches are left out.
+/// The endpoint's failed attempts in the quota window that ended at `at_ms` (Unix milliseconds), newest first. Test events,
+/// split batches and the 429s of a chat service are left out.
 ///
 /// # Errors
 ///
@@ -59,6 +59,12 @@ pub async fn recent_failures(
         if !more {
             break;
         }
+    }
+    let is_pause = |failure: &Attempt| failure.row.status == Some(429);
+    if failures.iter().any(is_pause)
+        && store.endpoint(workspace, endpoint).await?.is_some_and(|found| found.config.format.is_chat())
+    {
+        failures.retain(|failure| !is_pause(failure));
     }
     Ok(failures)
 }

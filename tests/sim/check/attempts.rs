@@ -261,15 +261,15 @@ impl Model {
         }
         let has_failed = !delivered && is_current && !is_recovery;
         let is_gone = has_failed && (status == Some(STATUS_GONE) || lease.is_chat && status == Some(404));
-        let is_busy = lease.is_chat && status == Some(429);
+        let is_busy = has_failed && lease.is_chat && status == Some(429);
         self.check_excuse(&lease, has_failed && !is_gone, excused);
-        if excused {
+        if excused || is_busy {
             if disabled || dropped {
                 self.violation(Invariant::FailingEndpoints, format!("{attempt} is excused, but has consequences"));
             }
-            return self.apply_excused(&lease, ended_ms);
+            return self.apply_uncharged(&lease, ended_ms, excused);
         }
-        let (may_disable, may_stay_enabled) = match has_failed && !is_gone && !is_busy && self.counts_in_quota(&lease) {
+        let (may_disable, may_stay_enabled) = match has_failed && !is_gone && self.counts_in_quota(&lease) {
             true => self.quota.add_failure(&self.endpoints, &lease.endpoint, ended_ms, now_ms),
             false => (is_gone, !is_gone),
         };
@@ -321,12 +321,12 @@ impl Model {
     }
 
     /// The event keeps its attempt, and waits as for a first retry. The quota counts nothing.
-    fn apply_excused(&mut self, lease: &Lease, ended_ms: u64) {
+    fn apply_uncharged(&mut self, lease: &Lease, ended_ms: u64, excused: bool) {
         let at = self.at;
         let endpoint = self.endpoint(&lease.endpoint);
         endpoint.recorded.push((lease.delivery.0.clone(), lease.attempt, "failed"));
         let delivery = endpoint.deliveries.get_mut(&lease.delivery).expect("the claim added it");
         (delivery.splits, delivery.due_ms, delivery.due_since) = (None, ended_ms + RETRY_DELAYS_MS[0], at);
-        self.apply_failure(lease, true);
+        self.apply_failure(lease, excused);
     }
 }

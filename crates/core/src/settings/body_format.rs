@@ -85,6 +85,17 @@ impl BodyFormat {
         }
     }
 
+    /// The status that a response stands for. A Teams connector answers 200 even if the channel has refused the message, and
+    /// names the channel's status in the body.
+    pub fn status_of(self, status: u16, body: &str) -> u16 {
+        if self != Self::Teams || status != 200 {
+            return status;
+        }
+        let Some((_, rest)) = body.split_once("Microsoft Teams endpoint returned HTTP error ") else { return status };
+        let named = rest.get(..3).and_then(|digits| digits.parse::<u16>().ok());
+        named.filter(|named| (400..600).contains(named)).unwrap_or(status)
+    }
+
     /// How fast the channel at a URL may be written to.
     pub fn rate(self, url: &str) -> Option<Rate> {
         match self {

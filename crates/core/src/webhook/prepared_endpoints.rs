@@ -18,7 +18,7 @@ use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
 use super::sign::{KeyPair, Secret};
 use super::{Request, Sender, authorization, chat_body};
-use crate::attempts::attempt::{FailureReason, FinishedAttempt, Postponed};
+use crate::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
 use crate::attempts::remark::Remark;
 use crate::clock::millis;
 use crate::credentials::custom_signature::CustomSignature;
@@ -173,10 +173,14 @@ impl PreparedEndpoints {
         let workspace = lease.lane.workspace.clone();
         let (url, body, tokens) = (endpoint.url.clone(), body.clone(), endpoint.tokens.clone());
         let request = Request { workspace, begin_by, url, body, headers, tokens };
-        match &self.policy {
-            Some(policy) => endpoint.sender.send_under(request, lease.config.success_under(policy)).await,
-            None => endpoint.sender.send(request).await,
+        let mut attempted = match &self.policy {
+            Some(policy) => endpoint.sender.send_under(request, lease.config.success_under(policy)).await?,
+            None => endpoint.sender.send(request).await?,
+        };
+        if let AttemptResult::Response { status, excerpt } = &mut attempted.result {
+            *status = lease.config.format.status_of(*status, excerpt);
         }
+        Ok(attempted)
     }
 
     fn prepared(&self, lease: &Lease) -> Result<Arc<PreparedEndpoint>, String> {

@@ -2,9 +2,11 @@
 
 use recadero::store::lease::Claim;
 use recadero::store::records::{Config, PutResult, Workspace};
+use recadero_core::failures::recent_failures;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::Policy;
 
 use super::health::{fail_with, fixture_with_lanes, nth};
 use crate::fixtures::workspace_on;
@@ -14,6 +16,7 @@ use crate::store::store_fixture::{HOUR, StoreFixture, ep, ws};
 promises! {
     a_channel_without_its_own_rate_has_the_lower_one_of_service_and_workspace,
     a_busy_channel_pauses_without_using_the_quota_and_a_deleted_one_is_disabled,
+    a_channel_that_stays_busy_loses_no_event_and_is_not_blamed_for_the_quota,
 }
 
 async fn configure(fixture: &StoreFixture, format: BodyFormat, rate: Option<Rate>) {
@@ -38,6 +41,20 @@ async fn a_channel_without_its_own_rate_has_the_lower_one_of_service_and_workspa
         let pace = fixture.endpoint("ep_a").await.health.pace;
         assert_eq!((pace.interval_us / 1_000, pace.burst), expected);
     }
+}
+
+async fn a_channel_that_stays_busy_loses_no_event_and_is_not_blamed_for_the_quota(open: &Open) {
+    let fixture = fixture_with_lanes(open, 1).await;
+    configure(&fixture, BodyFormat::Slack, None).await;
+    for _ in 0..6 {
+        fixture.advance(HOUR);
+        let lease = fixture.lease(&nth(0)).await;
+        assert_eq!(lease.attempt, 1);
+        assert!(!fail_with(&fixture, &lease, 429).await.dropped);
+    }
+    let at_ms = fixture.endpoint("ep_a").await.last_attempt.unwrap().at_ms;
+    let blamed = recent_failures(&*fixture.store, &Policy::default(), &ws("w"), &ep("ep_a"), at_ms).await.unwrap();
+    assert!(blamed.is_empty());
 }
 
 async fn a_busy_channel_pauses_without_using_the_quota_and_a_deleted_one_is_disabled(open: &Open) {

@@ -283,7 +283,7 @@ const CLOCK_BUGS: &[Bug] = &[
 
 /// Bugs that only chat channels show.
 const CHAT_BUGS: &[Bug] = &[
-    (780, "if request.scope == SCOPE_BUSY_CHANNEL then return false end", ""),
+    (780, "if request.scope == SCOPE_BUSY_CHANNEL then", "if false then"),
     (780, "math.max(workspace.interval_us, chat.interval_us)", "chat.interval_us"),
     (780, "call('HDEL', endpoint.key, 'chat_rate')", ""),
 ];

@@ -36,6 +36,7 @@ use crate::store::records::{AttemptRow, Config};
 /// - **Skipped.** As for a delivered event, but the lane stays in its pool, and its token is returned.
 /// - **Failed, and [excused](crate::attempts::health::outage) by an outage.** The event keeps its attempt, and makes it
 ///   again after [`Self::repeat_delay`], once the outage is over or its lane is the prober.
+/// - **Failed with the 429 of a chat service.** The endpoint pauses, and the event keeps its attempt in the same way.
 /// - **Failed otherwise, in the enable epoch of the lease.** The failure counts in the window of the
 ///   error quota, at the time when the attempt ended. It does not count if another failure of the endpoint has counted
 ///   since the lane was leased. Then `next` applies: the lane waits until that time plus the delay, or the event is
@@ -168,7 +169,8 @@ impl Commit {
         failure_scope_in(self.config.format, self.outcome, self.row.status, policy.gone)
     }
 
-    /// Whether a chat service has asked for a pause. That uses an attempt, but does not count in the error quota.
+    /// Whether a chat service has asked for a pause. That uses neither an attempt nor the error quota: while another
+    /// sender fills the channel, every retry would be refused too.
     #[doc(hidden)]
     pub fn is_channel_busy(&self) -> bool {
         self.config.format.is_chat() && self.row.status == Some(429)

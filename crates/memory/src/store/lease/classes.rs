@@ -124,6 +124,11 @@ impl Recorder<'_, '_> {
         if evidence == Evidence::Conclusive {
             self.pause_endpoint();
         }
+        self.repeat_uncharged()
+    }
+
+    /// The head has failed, but uses neither an attempt nor the quota.
+    fn repeat_uncharged(&mut self) -> Effect {
         self.count_failure(false);
         let retry_at_ms = self.retry_time(millis(self.commit.repeat_delay(self.operation.policy)));
         self.repeat_attempt(Some(retry_at_ms))
@@ -134,9 +139,13 @@ impl Recorder<'_, '_> {
         Effect { is_dropped: self.use_attempt(), ..Effect::default() }
     }
 
-    /// An attempt has failed, and its event is charged for it.
+    /// An attempt has failed, and its event is charged for it. A busy chat channel only makes it wait.
     pub fn record_failure(&mut self) -> Effect {
         let commit = self.commit;
+        if commit.is_channel_busy() {
+            self.pause_endpoint();
+            return self.repeat_uncharged();
+        }
         let scope = commit.scope(self.operation.policy);
         let mut effect = Effect::default();
         if scope == FailureScope::Gone {

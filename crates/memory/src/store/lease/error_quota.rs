@@ -12,7 +12,7 @@ impl Recorder<'_, '_> {
     /// Whether a failure counts. Attempts that overlap with one that has counted fail for the same reason, and a failing
     /// token server counts once in a while.
     pub(super) fn counts_in_quota(&self, scope: FailureScope) -> bool {
-        if self.commit.is_channel_busy() || !self.endpoint.health.counts(self.lane.failures_at_lease) {
+        if !self.endpoint.health.counts(self.lane.failures_at_lease) {
             return false;
         }
         let policy = self.operation.policy.quota;

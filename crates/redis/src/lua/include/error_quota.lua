@@ -58,7 +58,6 @@ end
 
 -- Whether a failure counts. Attempts that overlap with one that has counted fail for the same reason.
 local function counts_in_quota(lane, request)
-  if request.scope == SCOPE_BUSY_CHANNEL then return false end
   if lane.failures_at_lease ~= lane.endpoint.counted_failures then return false end
   return request.scope ~= SCOPE_TOKEN_SERVER or not has_recent_failure(lane.endpoint, request.ended_ms)
 end

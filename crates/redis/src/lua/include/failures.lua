@@ -94,13 +94,18 @@ local function record_split(lane, request)
   return repeat_attempt(lane, request, request.ended_ms + request.repeat_delay_ms)
 end
 
+-- The head has failed, but uses neither an attempt nor the quota. Returns the effect.
+local function repeat_uncharged(lane, request)
+  count_attempt(lane, request.duration_bucket, true, false)
+  return repeat_attempt(lane, request, retry_time(lane.endpoint, request, request.repeat_delay_ms))
+end
+
 -- An attempt has failed in an outage for which another lane pays.
 local function record_excused_failure(lane, request)
   set_pool(lane, SUSPECT)
   note_excused(lane, request)
   if request.evidence == EVIDENCE_CONCLUSIVE then pause_endpoint(lane, request) end
-  count_attempt(lane, request.duration_bucket, true, false)
-  local effect = repeat_attempt(lane, request, retry_time(lane.endpoint, request, request.repeat_delay_ms))
+  local effect = repeat_uncharged(lane, request)
   effect.is_excused = true
   return effect
 end
@@ -111,10 +116,14 @@ local function record_late_failure(lane, request)
   return {is_dropped = use_attempt(lane, request)}
 end
 
--- An attempt has failed, and its event is charged for it.
+-- An attempt has failed, and its event is charged for it. A busy chat channel only makes it wait.
 local function record_failure(lane, request)
   local endpoint, effect = lane.endpoint, {}
   set_pool(lane, SUSPECT)
+  if request.scope == SCOPE_BUSY_CHANNEL then
+    pause_endpoint(lane, request)
+    return repeat_uncharged(lane, request)
+  end
   if request.scope == SCOPE_GONE then
     disable_after_failure(endpoint, 'gone')
     effect.is_disabled = 1
