@@ -5,7 +5,7 @@
 --
 -- is_disabled   as in the record `commit_result`
 -- is_dropped    the head was dropped
--- is_excused    its failure used neither an attempt nor the quota
+-- is_excused    its failure was put down to an outage
 -- is_recovered  the endpoint was enabled
 -- retry_at_ms   when the head is attempted again
 -- is_unwanted   the head does not wait for that, because it will be skipped
