@@ -213,7 +213,7 @@ bugs! {
     retry_outlasts_step RetryOutlastsStep 1_000_000_035,
     lease_not_renewed LeaseNotRenewed 500_000_001,
     busy_channel_counts BusyChannelCounts 550_000_000,
-    deleted_channel_retried DeletedChannelRetried 550_000_000,
+    deleted_channel_retried DeletedChannelRetried 550_000_001,
     channel_rate_ignored ChannelRateIgnored 550_000_000,
     conflict_unnoticed ConflictUnnoticed 9,
     wildcard_conditions_ignored WildcardConditionsIgnored 31,
