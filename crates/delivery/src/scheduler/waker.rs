@@ -95,6 +95,11 @@ impl Waker {
         if count == 0 {
             return None;
         }
+        // A shutdown that has begun since the first check may have missed this reservation, and would not wait for its leases.
+        if context.draining.load(Ordering::SeqCst) {
+            self.permits.end_reservation(count, 0);
+            return None;
+        }
         let token = Token(self.random.lock().unwrap_or_else(PoisonError::into_inner).next_u64());
         let requested_at = context.components.clock.monotonic();
         Some(Box::new(Reservation {
