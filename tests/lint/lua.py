@@ -21,6 +21,7 @@ ADDED_BY_REDIS = """
 REMOVED_BY_REDIS = "arg debug dofile getfenv io loadfile module newproxy os package print require setfenv".split()
 
 DECLARATIONS = "".join(path.read_text() for path in sorted(SOURCE.glob("*/scripts.rs")))
+INCLUDES = re.findall(r'^    "(\w+/\w+)",$', (SOURCE / "scripts/assembly.rs").read_text(), re.MULTILINE)
 
 KEY_FUNCTIONS = ["new_partition", "new_workspace", "new_endpoint", "new_lane"]
 
@@ -75,7 +76,7 @@ def names_of_include(include, included):
     if include in included:
         return []
     included.add(include)
-    text = (SOURCE / "lua" / "include" / f"{include}.lua").read_text()
+    text = (SOURCE / f"{include}.lua").read_text()
     inherited = [name for line in text.splitlines() for name in names_of_directive(line, included)]
     return inherited + top_level_locals(text)
 
@@ -87,7 +88,7 @@ def text_for_luacheck(path):
     for line in text.splitlines():
         names = names_of_directive(line, included)
         lines.append(f"-- luacheck: globals {' '.join(names)}" if names else line)
-    if path.parent.name == "include" and top_level_locals(text):
+    if f"{path.parent.name}/{path.stem}" in INCLUDES and top_level_locals(text):
         # Other files use them.
         lines.append(f"return {', '.join(top_level_locals(text))}")
     return "\n".join(lines) + "\n"

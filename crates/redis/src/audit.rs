@@ -1,4 +1,4 @@
-//! The audit log. See `lua/include/audit.lua`.
+//! The audit log. See `audit/audit.lua`.
 
 pub(crate) mod scripts;
 

@@ -1,6 +1,6 @@
 //! The partitions, workspaces, endpoints and lanes that a script works on.
 //!
-//! `lua/include/frame.lua` loads them. Redis needs all keys of a script to be named by the caller.
+//! `scripts/frame.lua` loads them. Redis needs all keys of a script to be named by the caller.
 
 use std::collections::BTreeMap;
 
@@ -163,11 +163,11 @@ impl<'a> Frame<'a> {
 /// The keys of a call, and their order as a script reads it: as a whole frame, or as places.
 pub(super) struct Layout {
     pub keys: Vec<String>,
-    /// See `lua/include/frame.lua`.
+    /// See `scripts/frame.lua`.
     pub frame: Bytes,
     /// The record `place` of each workspace.
     pub workspaces: Bytes,
-    /// The same for each lane. See `lua/include/places.lua`.
+    /// The same for each lane. See `scripts/places.lua`.
     pub lanes: Bytes,
 }
 

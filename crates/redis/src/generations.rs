@@ -1,4 +1,4 @@
-//! The lane generations of an endpoint, as `lua/include/generations.lua` stores them.
+//! The lane generations of an endpoint, as `lanes/generations.lua` stores them.
 //!
 //! A script can only use keys that its caller names. An operation on all lanes of an endpoint therefore reads the lane
 //! generations first, and passes their version in the frame. If they have changed by then, the script does nothing and

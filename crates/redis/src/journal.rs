@@ -1,4 +1,4 @@
-//! The journals. `lua/include/journal.lua` describes what is stored.
+//! The journals. `journal/journal.lua` describes what is stored.
 
 mod element;
 mod needed_keys;

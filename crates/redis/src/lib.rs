@@ -6,10 +6,11 @@
 //! Where to start:
 //!
 //! - `schema` declares what is stored: keys, records and constants. A lane is a `LaneRecord` and a list of events,
-//!   which `lua/include/queue.lua` describes.
+//!   which `lanes/queue.lua` describes.
 //! - Each trait of the store is implemented in the module of its name, such as `append` and `lease`. Its folder has its
 //!   scripts, one file for each operation, and their arguments and replies in `scripts.rs`.
-//! - `lua/include` has what scripts share, and `scripts` explains how they are put together.
+//! - Lua that scripts share is in the folder of its subject too, such as `lanes`, `dropped`, `logs`, `health` and
+//!   `memory_pressure`. `scripts` explains how a script is put together.
 //! - `connection` reaches the servers. `durability` and `replication` wait until a write is safe.
 //! - `membership::format` says which releases can use the data, and [`migrate`] brings it to the newest format.
 //! - `identity` notices that the data is lost, continues with other data, and keeps numbers unique

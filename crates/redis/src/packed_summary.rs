@@ -1,4 +1,4 @@
-//! Reads the summaries that `lua/include/packed_summary.lua` writes: the record [`SummaryRecord`], and the event's id.
+//! Reads the summaries that `logs/packed_summary.lua` writes: the record [`SummaryRecord`], and the event's id.
 
 use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
 use recadero_core::attempts::batch::{BatchId, BatchLabel};

@@ -19,7 +19,7 @@
 //! - Keys that scripts do not request by name, such as `meta` and ephemeral keys. `keys` has them.
 //! - Most names of hash fields, and the names of keys in plain commands. They are written where they are used.
 //! - Values that are JSON or encrypted. Their Rust types and `encryption` define them.
-//! - Texts that only one file in `lua/include` reads and writes: partial events, and the counted backlog of an inactive
+//! - Texts that only one Lua file reads and writes: partial events, and the counted backlog of an inactive
 //!   endpoint.
 //!
 //! # Why a lane is a list and one packed record
@@ -57,7 +57,7 @@ use crate::record::{FieldFormat, Narrow, Record, lua_enum, nested_records, recor
 use crate::text_record::TextFormat;
 
 /// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
-/// `exhausted`, `dropped` and `expiring`, external ids, batches, and added routes (see `lua/include/routing.lua`).
+/// `exhausted`, `dropped` and `expiring`, external ids, batches, and added routes (see `admin/stored_routing.lua`).
 /// Format 5 adds the timeouts of endpoints, staff tokens, the hashes of ids, conditions on wildcards, and journals.
 /// Format 6 adds cuts in the middle of a journal.
 pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
@@ -80,7 +80,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("due_suspect", "sorted set", "suspect lanes that are due, by time in ms"),
     ("bodies", "hash", "bodies of events that went to several lanes, by id"),
     ("body_uses", "hash", "how many events use each of these bodies"),
-    ("seen_0", "set", "digests of event ids that were seen before format 5; see lua/include/seen.lua"),
+    ("seen_0", "set", "digests of event ids that were seen before format 5; see append/seen.lua"),
     ("seen_1", "set", "as seen_0"),
     ("seen_2", "set", "as seen_0"),
     ("seen_3", "set", "as seen_0"),
@@ -90,7 +90,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("ids_2", "hash", "as ids_0"),
     ("ids_3", "hash", "as ids_0"),
     ("ids_4", "hash", "as ids_0"),
-    ("outbox", "sorted set", "notices that have to be sent; see lua/include/outbox.lua"),
+    ("outbox", "sorted set", "notices that have to be sent; see outbox/outbox.lua"),
     ("notices", "hash", "the text of these notices, and how often they were leased"),
     ("workspaces", "sorted set", "workspaces that were set or have endpoints, by name"),
     ("disabled", "sorted set", "disabled endpoints, by time in ms"),
@@ -98,14 +98,14 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("oldest", "sorted set", "the same endpoints, by the time of their oldest event, in ms"),
     ("oldest_enabled", "sorted set", "the same for those of them that may send"),
     ("paced", "set", "those of them whose events wait because of their pace"),
-    ("visits", "sorted set", "endpoints, by the time at which maintenance is due, in ms; see lua/include/visits.lua"),
+    ("visits", "sorted set", "endpoints, by the time at which maintenance is due, in ms; see maintenance/visits.lua"),
     ("releasing", "set", "endpoints to which a new plan or rate of their workspace has to be applied"),
     ("replaying", "set", "endpoints with a running replay"),
-    ("borrowers", "hash", "endpoints beyond the plain limits; see lua/include/borrowing.lua"),
+    ("borrowers", "hash", "endpoints beyond the plain limits; see memory_pressure/borrowing.lua"),
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),
-    ("journal", "list", "records that wait for the archive; see lua/include/journal.lua"),
-    ("erasures", "hash", "erasures that wait for the archive; see lua/include/erasures.lua"),
-    ("deferred_gaps", "set", "gaps of the archive from times when the hash was damaged; see lua/include/pause.lua"),
+    ("journal", "list", "records that wait for the archive; see journal/journal.lua"),
+    ("erasures", "hash", "erasures that wait for the archive; see journal/erasures.lua"),
+    ("deferred_gaps", "set", "gaps of the archive from times when the hash was damaged; see journal/pause.lua"),
     ("durability", "counter", "written before the store waits for a disk or replica"),
 ];
 
@@ -118,8 +118,8 @@ pub(super) const WORKSPACE_KEYS: &[(&str, &str, &str)] = &[
          external ids, the budget of scans",
     ),
     ("configs", "hash", "the configurations of its endpoints, as JSON"),
-    ("failures", "sorted set", "the window of the error quota; see lua/include/endpoint_state.lua"),
-    ("audit", "sorted set", "the audit log; see lua/include/audit.lua"),
+    ("failures", "sorted set", "the window of the error quota; see health/endpoint_state.lua"),
+    ("audit", "sorted set", "the audit log; see audit/audit.lua"),
     ("audit_reads", "sorted set", "the numbers of its entries about payloads that were read"),
 ];
 
@@ -131,12 +131,12 @@ pub(super) const ENDPOINT_KEYS: &[(&str, &str, &str)] = &[
         "its record, its lanes' by `<generation>.<index>`, health, lane generations, statistics, the state of its log, \
          the rate of its chat service",
     ),
-    ("log", "list", "the attempts log; see lua/include/attempts_log.lua"),
-    ("log_failures", "list", "its older failed attempts; see lua/include/old_rows.lua"),
-    ("log_summaries", "list", "summaries of its other older rows; see lua/include/packed_summary.lua"),
-    ("drops", "list", "the last dropped events; see lua/include/dropped.lua"),
+    ("log", "list", "the attempts log; see logs/attempts_log.lua"),
+    ("log_failures", "list", "its older failed attempts; see logs/old_rows.lua"),
+    ("log_summaries", "list", "summaries of its other older rows; see logs/packed_summary.lua"),
+    ("drops", "list", "the last dropped events; see dropped/dropped.lua"),
     ("failures", "sorted set", "the window of the error quota, if each endpoint has its own"),
-    ("dropped", "hash", "dropped events that can be resent; see lua/include/dropped.lua"),
+    ("dropped", "hash", "dropped events that can be resent; see dropped/dropped.lua"),
     ("dropped_bodies", "hash", "their bodies"),
     ("dropped_by_number", "sorted set", "their ids, by number"),
     ("dropped_by_time", "sorted set", "their ids, by the time at which they were dropped, in ms"),
@@ -145,7 +145,7 @@ pub(super) const ENDPOINT_KEYS: &[(&str, &str, &str)] = &[
 
 /// The keys of a lane.
 pub(super) const LANE_KEYS: &[(&str, &str, &str)] = &[
-    (constants::QUEUE_KIND, "list", "kept payloads and waiting events; see lua/include/queue.lua"),
+    (constants::QUEUE_KIND, "list", "kept payloads and waiting events; see lanes/queue.lua"),
     ("kept", "list", "older kept payloads"),
 ];
 
@@ -380,7 +380,7 @@ record! {
         last_commit: LastCommitRecord,
         /// The attempts in the hour of the last one.
         hour: HourRecord,
-        /// The number of the last delivered event plus one. 0 if the lane has not recorded it; see lua/include/delivered.lua.
+        /// The number of the last delivered event plus one. 0 if the lane has not recorded it; see lanes/delivered.lua.
         delivered_below: u64,
         /// How many events behind the head the lease covers. 0 without a token.
         followers: u16,

@@ -6,7 +6,7 @@
 //!
 //! A file can have directives:
 //!
-//! - `--@include <name> …` inserts the files `lua/include/<name>.lua`, each only once.
+//! - `--@include <folder>/<name> …` inserts the files `<folder>/<name>.lua`, each only once.
 //! - `--@records <name> …` inserts the functions for records of [`schema`](crate::schema), and allows those of [`inline`].
 //! - `--@constants <NAME> …` replaces these names by their values from [`constants`](crate::schema::constants). Unlike
 //!   locals, they cost nothing in a call.

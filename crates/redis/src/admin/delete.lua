@@ -5,7 +5,8 @@
 --@keys partition key disabled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits borrowers
 --@keys workspace key configs failures
 --@keys endpoint key failures
---@include endpoint_state backlog token_generation partial_events routing external_ids erasures
+--@include health/endpoint_state lanes/backlog admin/token_generation append/partial_events admin/stored_routing
+--@include admin/external_ids journal/erasures
 --@records deleted_endpoint
 --@constants URL_CHANNELS NOTICE_URL_PREFIX ERASED_WORKSPACE
 local workspace = workspaces[1]

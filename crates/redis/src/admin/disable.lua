@@ -4,7 +4,7 @@
 --@keys partition key outbox notices disabled visits
 --@keys workspace key failures
 --@keys endpoint key failures
---@include endpoint_state
+--@include health/endpoint_state
 local endpoint = endpoints[1]
 if not exists(endpoint) then return SWITCH_MISSING end
 local result = SWITCH_STATUS

@@ -1,12 +1,12 @@
 -- Enables a disabled endpoint. On request, it first drops all events that wait, in bounded steps; see
--- lua/include/discarding.lua.
+-- dropped/discarding.lua.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled journal visits
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include dropped endpoint_state release backlog seek all_lanes
+--@include dropped/dropped health/endpoint_state lanes/release lanes/backlog lanes/seek scripts/all_lanes
 --@constants METADATA_BYTES_AND_RESENT
 local endpoint = endpoints[1]
 if endpoint.is_enabled == 1 then return enable_reply{} end

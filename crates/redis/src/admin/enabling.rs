@@ -90,7 +90,7 @@ impl RedisStore {
         Ok(None)
     }
 
-    /// Reads the fields that `lua/include/discarding.lua` describes.
+    /// Reads the fields that `dropped/discarding.lua` describes.
     pub(super) async fn read_discard(
         &self,
         workspace: &WorkspaceId,

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include dropped old_rows seek all_lanes
+--@include dropped/dropped logs/old_rows lanes/seek scripts/all_lanes
 --@constants ROW_BATCH_EVENTS
 local endpoint, contact, logged_contact = endpoints[1], args.contact, args.logged_contact
 local waiting, payloads, dropped, rows = 0, 0, 0, 0

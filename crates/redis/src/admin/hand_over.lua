@@ -6,7 +6,7 @@
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include dropped endpoint_state release backlog seek all_lanes
+--@include dropped/dropped health/endpoint_state lanes/release lanes/backlog lanes/seek scripts/all_lanes
 --@constants DROP_SEQ METADATA_BYTES_AND_RESENT
 local endpoint, last_seq, limit = endpoints[1], args.last_seq, args.limit
 if endpoint.is_enabled == 1 then return handover_reply{result = HANDOVER_NOT_DISABLED} end

@@ -4,7 +4,7 @@
 --@keys workspace key configs
 --@keys endpoint key
 --@keys lane queue
---@include subscription release rate endpoint_state routing external_ids
+--@include lanes/subscription lanes/release health/rate health/endpoint_state admin/stored_routing admin/external_ids
 local endpoint = endpoints[1]
 local workspace = endpoint.workspace
 

@@ -3,7 +3,7 @@
 --@keys partition key releasing workspaces visits
 --@keys workspace key configs
 --@keys endpoint key
---@include frame routing visits
+--@include scripts/frame admin/stored_routing maintenance/visits
 local workspace = workspaces[1]
 if not is_routing_unchanged(workspace.key, args.routing) then return workspace_reply{is_outdated = true} end
 if (call('HGET', workspace.key, 'record') or '') ~= args.read_record then return workspace_reply{is_outdated = true} end

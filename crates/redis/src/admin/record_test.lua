@@ -3,7 +3,7 @@
 --@keys partition key journal visits
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
---@include frame old_rows
+--@include scripts/frame logs/old_rows
 local endpoint, row = endpoints[1], args.row
 if not exists(endpoint) then return nil end
 move_old_rows(endpoint)

@@ -4,7 +4,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
---@include resending kept numbering all_lanes
+--@include replays/resending lanes/kept identity/numbering scripts/all_lanes
 local endpoint, partition = endpoints[1], partitions[1]
 local refusal = check_appends(partition, args.expectation)
 if refusal then return refusal end

@@ -6,7 +6,8 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped borrowing delivered release waiting lane_choice discarding all_lanes
+--@include dropped/dropped memory_pressure/borrowing lanes/delivered lanes/release replays/waiting lanes/lane_choice
+--@include dropped/discarding scripts/all_lanes
 --@constants RESENT_DROP_SUFFIX RESTORE_STEP_BYTES
 local endpoint, limit, only_counts = endpoints[1], args.limit, args.only_counts
 if endpoint.is_enabled == 1 then return restore_reply{} end

@@ -1,5 +1,5 @@
 -- Revokes the tokens of a workspace.
 --
 --@flags allow-oom
---@include time token_generation
+--@include scripts/time admin/token_generation
 return raise_token_generation(args.workspace, args.partition)

@@ -1,7 +1,7 @@
 -- Reads the routing of a workspace, in order to change it.
 --
 --@flags no-writes
---@include time routing
+--@include scripts/time admin/stored_routing
 --@constants ADDED_ROUTES_BYTES_MAX REWRITTEN_ROUTES_MAX
 if args.only_adds then
   local fields = redis.call('HMGET', args.workspace, 'routing_version', 'added_routes', 'enabled', 'disabled')

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include dropped release
+--@include dropped/dropped lanes/release
 local lane = lanes[1]
 if not exists(lane.endpoint) or lane.waiting_events == 0 or is_leased(lane) then return false end
 local head = waiting_metadata(lane, 0)

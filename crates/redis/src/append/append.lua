@@ -12,7 +12,8 @@
 --@constants APPEND_WORKSPACE_DELETED COUNT_FORMAT FIRST_ROUTING_VERSION RETENTION_DELETES_PAYLOADS SEEN_SETS
 --@constants BORROW_FACTOR SLACK_PARTS SLACK_EVENTS_MAX SLACK_BYTES_MAX
 --@records place appended_event pre_lease endpoint lane attempt
---@include states names chunks seen partial_events routing journal numbering visits
+--@include lanes/states scripts/names scripts/chunks append/seen append/partial_events admin/stored_routing
+--@include journal/journal identity/numbering maintenance/visits
 
 -- 1. Read. A script that fails keeps what it has written, so this also finds the keys of a wrong type.
 
@@ -344,7 +345,7 @@ local reply = append_reply{
 if #unusual == 0 and #to_count == 0 then return reply end
 
 -- 4. The rest. Redis creates the functions of these files only if it gets here.
---@include places backlog
+--@include scripts/places lanes/backlog
 
 -- Idle lanes that are suspect, whose lists somebody has changed, or that wait for an older generation.
 for _, place_at in ipairs(unusual) do

@@ -1,4 +1,4 @@
-//! Writes and reads the counts of conditions. See `lua/include/condition_counts.lua`.
+//! Writes and reads the counts of conditions. See `append/condition_counts.lua`.
 
 use std::collections::BTreeMap;
 

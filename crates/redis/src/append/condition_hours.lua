@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key
---@include frame condition_counts
+--@include scripts/frame append/condition_counts
 --@constants STATS_HOURS
 local hours = {}
 for hour = counted_hour - STATS_HOURS + 1, counted_hour do

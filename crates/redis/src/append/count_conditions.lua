@@ -3,7 +3,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key
---@include frame condition_counts
+--@include scripts/frame append/condition_counts
 for position, endpoint in ipairs(endpoints) do
   if exists(endpoint) then
     local matched, excluded = read_condition_counts(endpoint, counted_hour)

@@ -1,7 +1,7 @@
 -- Counts event ids that the store does not know, although they were appended: a replica without them may have taken over.
 --
 --@flags no-writes
---@include chunks
+--@include scripts/chunks
 local unknown = 0
 for first, last in chunks(1, #args.digests) do
   local known = {}

@@ -1,6 +1,6 @@
 -- Reads a page of an audit log, which has the newest entries first.
 --
---@include time
+--@include scripts/time
 --@constants AUDIT_NUMBERS_PER_MS
 local page, oldest = args.page, (now - args.age_max_ms + 1) * AUDIT_NUMBERS_PER_MS
 if page.is_backward then

@@ -3,5 +3,5 @@
 --@flags allow-oom
 --@keys partition key outbox notices
 --@keys workspace key audit audit_reads
---@include audit
+--@include audit/audit
 record_audit(workspaces[1], args.id, args.entry, args.is_read)

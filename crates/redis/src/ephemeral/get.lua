@@ -1,5 +1,5 @@
 -- Reads a text that expires.
 --
 --@flags no-writes
---@include ephemeral
+--@include ephemeral/ephemeral
 return unexpired_text(redis.call('GET', args.key))

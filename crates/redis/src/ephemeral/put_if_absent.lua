@@ -1,7 +1,7 @@
 -- Stores a text that expires, unless there is one.
 --
 --@flags allow-oom
---@include ephemeral
+--@include ephemeral/ephemeral
 local existing = unexpired_text(redis.call('GET', args.key))
 if existing and not args.replaces then return existing end
 -- The key's own expiry only frees its memory. It is later, because the store's time decides.

@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
---@include frame token_generation jump old_rows
+--@include scripts/frame admin/token_generation identity/jump_target logs/old_rows
 
 -- The archive has rows that this data lacks, and new ones must come after them. Recent rows are numbered without gaps, so
 -- all of them become old ones.

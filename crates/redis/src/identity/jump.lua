@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key
---@include frame jump
+--@include scripts/frame identity/jump_target
 local fields = call('HMGET', partitions[1].key, 'is_jumping', 'jumped_to')
 local is_jumping, jumped_to = unpack(fields, 1, 2)
 local count = 0

@@ -1,7 +1,7 @@
 -- Reads which data some partitions have.
 --
 --@flags no-writes
---@include time identity
+--@include scripts/time identity/identity
 local function reading_of(partition)
   local fields = redis.pcall('HMGET', partition.key, 'identity', 'age_s', 'appends', 'aged_ms', 'replaces', 'lost',
     args.own_field, 'jumped_to', 'is_jumping')

@@ -77,7 +77,7 @@ arguments! {
 }
 
 replies! {
-    /// The fields are those of `lua/include/identity.lua`. They stay texts, so that a damaged one fails only its partition.
+    /// The fields are those of `identity/identity.lua`. They stay texts, so that a damaged one fails only its partition.
     struct IdentityReply {
         identity: Option<String>,
         age_s: Option<String>,

@@ -1,4 +1,4 @@
-//! Reads and changes the fields of `lua/include/identity.lua`.
+//! Reads and changes the fields of `identity/identity.lua`.
 
 use futures_util::future::join_all;
 use recadero_core::ids::Partition;

@@ -1,7 +1,7 @@
 -- Changes the identities of some partitions.
 --
 --@flags allow-oom
---@include time identity token_generation jump journal_gap
+--@include scripts/time identity/identity admin/token_generation identity/jump_target journal/journal_gap
 --@records stamp expectation
 --@constants UNKNOWN_IDENTITY
 -- A process that was away during more adoptions takes the data for another's.

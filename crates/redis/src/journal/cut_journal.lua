@@ -1,7 +1,7 @@
 -- Deletes the oldest elements of a journal. One bounded step.
 --
 --@flags allow-oom
---@include journal_state
+--@include journal/journal_state
 local BYTES_PER_CALL = 1048576
 local partition, bytes_max = load_journal(args.partition), args.bytes_max
 local until_bytes, last_ms = partition.removed_bytes + BYTES_PER_CALL, nil

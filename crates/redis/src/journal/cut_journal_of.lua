@@ -4,7 +4,7 @@
 -- that were cut last, `journal_cut_until` has `<workspace> <number>,`: so many elements, including removed ones, are not theirs.
 --
 --@flags allow-oom
---@include journal_state
+--@include journal/journal_state
 local BYTES_PER_CALL, ELEMENTS_PER_CALL, ELEMENTS_PER_COMMAND, REMEMBERED_MAX, DELETED = 1048576, 512, 16, 8, '-'
 local partition, bytes_max, workspace = load_journal(args.partition), args.bytes_max, args.workspace
 

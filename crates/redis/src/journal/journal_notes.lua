@@ -1,7 +1,7 @@
 -- Reads what waits beside a journal.
 --
 --@flags no-writes
---@include journal_state
+--@include journal/journal_state
 --@constants ERASURES_BYTES_MAX
 local WORKSPACES_PER_CALL = 512
 local partition = load_journal(args.partition)

@@ -1,7 +1,7 @@
 -- Reads the state of journals.
 --
 --@flags allow-oom
---@include journal_state pause
+--@include journal/journal_state journal/pause
 --@constants JOURNAL_TTL_MS POSITIONS_PER_MS
 
 local function read_fields(partition)

@@ -1,7 +1,7 @@
 -- Replaces what the store remembers of its archive.
 --
 --@flags allow-oom
---@include time
+--@include scripts/time
 local fields = redis.call('HMGET', args.meta, 'archive_state', 'archive_identity', 'archive_since_ms')
 local state, identity, since_ms = unpack(fields, 1, 3)
 if (state or 'unknown') ~= args.read.state or (identity or '0') ~= args.read.identity then return false end

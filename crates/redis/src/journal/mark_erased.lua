@@ -3,7 +3,7 @@
 --@flags allow-oom
 --@keys partition key erasures workspaces
 --@keys workspace key
---@include erasures token_generation
+--@include journal/erasures admin/token_generation
 --@constants ERASURES_BYTES_MAX ERASURES_REFUSED_MS_MAX ERASED_WORKSPACE FIRST_ROUTING_VERSION
 local workspace = workspaces[1]
 local partition, id = workspace.partition, workspace_id(workspace)

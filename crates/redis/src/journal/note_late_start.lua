@@ -3,7 +3,7 @@
 -- An archive that has just begun begins now. For an older one, this returns the beginning of the caller's gap.
 --
 --@flags allow-oom
---@include time
+--@include scripts/time
 local JUST_BEGUN_MS = 5000
 local since_ms = tonumber(redis.call('HGET', args.meta, 'archive_since_ms'))
 if not since_ms then return false end

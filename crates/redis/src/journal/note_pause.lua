@@ -1,7 +1,7 @@
 -- Records the time in which the archive was off as a gap of a journal.
 --
 --@flags allow-oom
---@include time pause
+--@include scripts/time journal/pause
 --@records gap
 local until_ms = args.until_ms or now
 -- The clock may have stepped back during the pause.

@@ -1,7 +1,7 @@
 -- Reads some elements of a journal.
 --
 --@flags no-writes
---@include journal_state
+--@include journal/journal_state
 local BYTES_PER_CALL, ELEMENTS_PER_CALL, ELEMENTS_PER_COMMAND = 524288, 2048, 256
 local partition = load_journal(args.partition)
 local first = (args.after or partition.removed) - partition.removed

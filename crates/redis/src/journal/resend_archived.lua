@@ -4,7 +4,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
---@include resending replay numbering all_lanes journal
+--@include replays/resending replays/replay identity/numbering scripts/all_lanes journal/journal
 --@constants RECEIVED_PREFIX
 local endpoint, partition, count = endpoints[1], partitions[1], #args.events
 if (call('HGET', endpoint.workspace.key, 'erased_ms') or '0') ~= args.erased_ms then return archived_reply{} end

@@ -1,7 +1,7 @@
 -- Reads elements of a journal at equal distances.
 --
 --@flags no-writes
---@include journal_state
+--@include journal/journal_state
 local journal, sample = load_journal(args.partition).journal, {}
 local length = call('LLEN', journal)
 local count = math.min(length, args.limit)

@@ -1,7 +1,7 @@
 -- Removes what the archive has stored.
 --
 --@flags allow-oom
---@include journal_state
+--@include journal/journal_state
 local partition, check = load_journal(args.partition), args.check
 local count = args.records - partition.removed
 if partition.cuts > args.cuts then

@@ -7,7 +7,7 @@
 --@keys lane queue
 --@records place claim_request endpoint lane attempt lease
 --@constants METADATA_SEQ FIRST_ROUTING_VERSION
---@include time policy states names shared_bodies
+--@include scripts/time scripts/policy lanes/states scripts/names lanes/shared_bodies
 local claims, entitled, routing_versions = {}, {}, {}
 
 -- Reads a workspace's entries of `entitled` and `routing_versions`, unless they are there.
@@ -67,7 +67,7 @@ if #others == 0 then return claims end
 
 -- All cases. Redis creates the functions of these files only if it gets here.
 --@records commit_result step
---@include places lease subscription release retry
+--@include scripts/places lease/lease lanes/subscription lanes/release lease/retry
 
 -- Returns the time of the retry that the last commit scheduled for the head, or 0. The lane may have become ready before
 -- that, because the event was no longer wanted.

@@ -6,5 +6,5 @@
 --@keys workspace key
 --@keys endpoint key log
 --@keys lane queue kept
---@include commit successes
+--@include lease/outcomes lease/successes
 return commit_all({delivery = record_delivery, skip = record_skip})

@@ -8,7 +8,7 @@
 --@keys endpoint key log
 --@keys lane queue
 --@constants METADATA_SEQ WAITING_EVENTS_FIELD
---@include time policy states names attempts_log statistics next_events
+--@include scripts/time scripts/policy lanes/states scripts/names logs/attempts_log logs/statistics lease/next_events
 --@records place delivery endpoint lane attempt commit_result lease step
 
 -- The partition and the workspace of the current lane. Their lanes follow each other.

@@ -5,7 +5,7 @@
 --@keys workspace key failures configs audit
 --@keys endpoint key log failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include commit failures
+--@include lease/outcomes lease/failures
 --@constants CONSEQUENCE_PREFIX
 
 local function consequence_of_try() return 'automatic_try' end

@@ -3,7 +3,7 @@
 -- The script writes nothing, but has the same flag as the commit scripts. Redis therefore refuses it whenever it refuses them.
 --
 --@flags allow-oom
---@include time
+--@include scripts/time
 -- Most sets are empty, and one command tells that for so many.
 local SETS_PER_CHECK = 16
 

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key
 --@keys lane
---@include lane_state
+--@include lanes/lane_state
 for i, lane in ipairs(lanes) do
   if exists(lane.endpoint) and token_of(lane.attempt) == args.tokens[i] then
     end_lease(lane)

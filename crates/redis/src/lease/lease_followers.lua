@@ -1,7 +1,7 @@
 -- Extends a lease to the events behind its head. `LeaseStore::lease_followers` has the rules.
 --
 --@flags allow-oom
---@include time policy states batch_size
+--@include scripts/time scripts/policy lanes/states lease/batch_size
 --@records endpoint lane followers_request
 --@constants METADATA_BYTES_AND_RESENT METADATA_BODY_ID
 -- The sizes of events are known only when they are read. This bounds what is read in vain.

@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
---@include frame old_rows
+--@include scripts/frame logs/old_rows
 for i = 1, #endpoints do
   if exists(endpoints[i]) then move_old_rows(endpoints[i]) end
 end

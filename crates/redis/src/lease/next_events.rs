@@ -50,7 +50,7 @@ enum SharedBody {
 }
 
 impl RedisStore {
-    /// Reads what `lua/include/next_events.lua` returns, for each commit. The events of a lane end before the first one that
+    /// Reads what `lease/next_events.lua` returns, for each commit. The events of a lane end before the first one that
     /// cannot be read.
     pub(crate) fn read_next_events(
         &self,

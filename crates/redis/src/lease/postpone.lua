@@ -6,7 +6,7 @@
 --@keys endpoint key
 --@keys lane
 --@records attempt postponement
---@include lane_state
+--@include lanes/lane_state
 local waits = {}
 for i, lane in ipairs(lanes) do
   local is_holder = exists(lane.endpoint) and token_of(lane.attempt) == args.tokens[i]

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key
 --@keys lane
---@include frame lane_state time
+--@include scripts/frame lanes/lane_state scripts/time
 local lane = lanes[1]
 if not exists(lane.endpoint) or lane.attempt ~= args.attempt or not is_leased(lane) then return false end
 set_state(lane, lane.state, now + args.duration_ms)

@@ -5,7 +5,7 @@
 --@keys partition key due_healthy due_suspect releasing visits
 --@keys workspace key
 --@keys endpoint key
---@include release rate
+--@include lanes/release health/rate
 local endpoint = endpoints[1]
 if exists(endpoint) then
   if args.releases_lanes then release_lanes(endpoint) end

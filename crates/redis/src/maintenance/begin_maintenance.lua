@@ -2,7 +2,7 @@
 -- that otherwise do so. It also repairs the partition's own times after a step of the clock; see `leases::clock_steps`.
 --
 --@flags allow-oom
---@include seen memory_usage
+--@include append/seen memory_pressure/memory_usage
 --@constants CLOCK_TOLERANCE_MS EXPIRY_SUSPENSION_MS NOTICE_LEASE_MS NOTICE_PAUSE_MS_MAX SEEN_SETS
 local SET_ID_BYTES, HASH_ID_BYTES = 46, 54
 

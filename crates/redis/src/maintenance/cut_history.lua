@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries drops dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include footprint old_rows all_lanes
+--@include memory_pressure/footprint logs/old_rows scripts/all_lanes
 local endpoint = endpoints[1]
 
 -- Returns how many rows were deleted.

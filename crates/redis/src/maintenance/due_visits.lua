@@ -1,7 +1,7 @@
--- Takes endpoints whose visit is due; see lua/include/visits.lua. Each stays due for the next pass until it is visited.
+-- Takes endpoints whose visit is due; see maintenance/visits.lua. Each stays due for the next pass until it is visited.
 --
 --@flags allow-oom
---@include visits
+--@include maintenance/visits
 --@constants CLOCK_TOLERANCE_MS
 -- So many healthy lanes are sampled in a pass. A lane that stays busy is soon among them, and then plans its own visits.
 -- If there are more, the deliverers are behind, and most lanes are only waiting for their turn. Visits would then add to the load.

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key log dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include limits behind all_lanes
+--@include dropped/limits memory_pressure/behind scripts/all_lanes
 --@constants EVICTION_WARNING_PREFIX
 local endpoint = endpoints[1]
 local may_lose = args.only_borrowed or is_inactive(endpoint) or args.includes_behind and is_behind_or_postponed(endpoint)

@@ -1,14 +1,15 @@
 -- Maintains endpoints: limits on age and retention, held lanes that may send again, and lane generations that have ended.
--- One bounded step. It also plans the next visit of each endpoint; see lua/include/visits.lua.
+-- One bounded step. It also plans the next visit of each endpoint; see maintenance/visits.lua.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest oldest_enabled paced journal visits
 --@keys workspace key failures
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types clock_steps
---@include backlog_warnings readings
---@include discarding
+--@include dropped/dropped lanes/backlog lanes/release logs/old_rows memory_pressure/footprint logs/statistics
+--@include health/endpoint_counts lanes/delivered lease/batch_size maintenance/key_types maintenance/clock_steps
+--@include lanes/backlog_warnings maintenance/readings
+--@include dropped/discarding
 --@records ended_generation certificate
 --@constants DROP_WARNING_INTERVAL_MS ROW_SEQ ROW_ENDED_MS DROP_DROPPED_MS
 local rest = args.limit

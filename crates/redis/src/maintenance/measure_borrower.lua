@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include borrowed_memory dropped all_lanes
+--@include memory_pressure/borrowed_memory dropped/dropped scripts/all_lanes
 local endpoint = endpoints[1]
 local borrowers, path = endpoint.workspace.partition.borrowers, endpoint_path(endpoint)
 

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries failures dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include queue dropped_list
+--@include lanes/queue dropped/dropped_list
 local endpoint, rest = endpoints[1], args.limit
 -- Another process may have finished the purge, and the id may be in use again.
 if exists(endpoint) then return purge_reply{} end

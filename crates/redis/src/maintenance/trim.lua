@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include limits all_lanes
+--@include dropped/limits scripts/all_lanes
 local endpoint = endpoints[1]
 local is_asked_for = call('HDEL', endpoint.key, 'needs_trim') == 1
 if args.only_if_asked_for and not is_asked_for then return trim_reply{} end

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key log
 --@keys lane
---@include behind drop_warnings all_lanes
+--@include memory_pressure/behind dropped/drop_warnings scripts/all_lanes
 local endpoint = endpoints[1]
 local list = dropped_list(endpoint)
 if not is_behind(endpoint) or not may_warn(list.behind_warned_ms) or not may_warn(list.eviction_warned_ms) then

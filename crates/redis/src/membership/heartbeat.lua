@@ -1,7 +1,7 @@
 -- Records that a deliverer is alive, and returns the names of all that are, in order.
 --
 --@flags allow-oom
---@include time
+--@include scripts/time
 local members, timeout_ms, name = args.members, args.timeout_ms, args.name
 if name ~= '' then redis.call('ZADD', members, now, name) end
 redis.call('ZREMRANGEBYSCORE', members, '-inf', now - timeout_ms)

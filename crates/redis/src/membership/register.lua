@@ -1,7 +1,7 @@
 -- Records that a process is alive, and forgets those that are not. If Redis has lost its data, stores the format again.
 --
 --@flags allow-oom
---@include time
+--@include scripts/time
 --@records process
 --@constants PROCESS_PREFIX
 local TIME_TO_NOTICE_MS = 2000

@@ -1,5 +1,5 @@
 -- Removes or renames keys, or changes the hash `meta`. A full Redis accepts it.
 --
 --@flags allow-oom
---@include fenced_commands
+--@include migrate/fenced_commands
 return run_fenced_commands(args.batch)

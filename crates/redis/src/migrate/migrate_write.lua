@@ -1,4 +1,4 @@
 -- Writes converted data. A full Redis refuses it.
 --
---@include fenced_commands
+--@include migrate/fenced_commands
 return run_fenced_commands(args.batch)

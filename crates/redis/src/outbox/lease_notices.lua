@@ -1,7 +1,7 @@
 -- Leases notices that are due, in the order in which they were recorded if they are due at the same time.
 --
 --@flags allow-oom
---@include time
+--@include scripts/time
 --@records outbox_member
 local outbox, notices = args.outbox, args.notices
 local due, leased = redis.call('ZRANGEBYSCORE', outbox, '-inf', now, 'LIMIT', 0, args.limit), {}

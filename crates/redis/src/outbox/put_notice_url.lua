@@ -3,7 +3,7 @@
 --@keys partition key workspaces
 --@keys workspace key
 --@keys endpoint key
---@include frame
+--@include scripts/frame
 --@constants NOTICE_URL_PREFIX
 local workspace, field = workspaces[1], NOTICE_URL_PREFIX .. args.channel
 if not call('ZSCORE', workspace.partition.workspaces, workspace_id(workspace)) then return false end

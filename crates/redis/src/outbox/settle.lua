@@ -1,7 +1,7 @@
 -- Records the result of sending a notice.
 --
 --@flags allow-oom
---@include time
+--@include scripts/time
 --@records notice endpoint_notice outbox_member
 --@constants CHANNELS
 local outbox, notices, id, channel, pause_ms = args.outbox, args.notices, args.id, args.channel, args.pause_ms

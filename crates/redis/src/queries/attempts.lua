@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
---@include frame old_rows
+--@include scripts/frame logs/old_rows
 local endpoint, before, limit = endpoints[1], args.before or math.huge, args.limit
 if not exists(endpoint) then return attempts_reply{} end
 move_old_rows(endpoint)

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number
 --@keys lane
---@include queue dropped_list
+--@include lanes/queue dropped/dropped_list
 local endpoint, position = endpoints[1], args.page.position
 local ids
 if args.page.is_backward then

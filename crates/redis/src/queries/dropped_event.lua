@@ -4,7 +4,7 @@
 --@keys partition key bodies
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies
---@include shared_bodies dropped_list
+--@include lanes/shared_bodies dropped/dropped_list
 local endpoint = endpoints[1]
 local entry = exists(endpoint) and call('HGET', endpoint.dropped, args.event)
 if not entry then return false end

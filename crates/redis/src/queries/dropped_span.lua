@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key dropped_by_number dropped_by_time
---@include frame
+--@include scripts/frame
 local endpoint, limit = endpoints[1], args.limit
 local lowest = args.after and '(' .. args.after or '-inf'
 local examined = call('ZRANGEBYSCORE', endpoint.dropped_by_number, lowest, '+inf', 'WITHSCORES', 'LIMIT', 0, limit)

@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key dropped drops
---@include frame
+--@include scripts/frame
 --@records drop dropped_event metadata
 --@constants RESENT_DROP_SUFFIX
 local endpoint, id, found = endpoints[1], args.event, {}

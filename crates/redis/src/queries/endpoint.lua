@@ -5,7 +5,7 @@
 --@keys workspace key configs
 --@keys endpoint key log dropped_by_time
 --@keys lane queue
---@include backlog attempts_log subscription
+--@include lanes/backlog logs/attempts_log lanes/subscription
 -- Returns when the prober makes its next attempt, or 0 if there is none or its attempt is in progress.
 local function next_probe_ms(endpoint)
   if endpoint.is_restricted == 0 or health_of(endpoint).is_probing == 0 then return 0 end

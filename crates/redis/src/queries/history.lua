@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries drops
 --@keys lane queue
---@include seek old_rows all_lanes
+--@include lanes/seek logs/old_rows scripts/all_lanes
 --@constants ROW_SEQ DROP_SEQ
 local ELEMENTS_PER_STEP = 100
 local endpoint, after, limit = endpoints[1], args.after, args.limit

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue kept
---@include kept
+--@include lanes/kept
 local next_ages, payloads = {}, {}
 for i = 1, #lanes do next_ages[i] = 0 end
 while #payloads < args.limit do

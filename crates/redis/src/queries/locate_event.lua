@@ -6,7 +6,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies resent
 --@keys lane queue kept
---@include kept backlog retry waiting
+--@include lanes/kept lanes/backlog lease/retry replays/waiting
 -- A call examines about this many events. It has to find its start in each lane, so it examines more if there are many.
 local EVENTS_PER_CALL = math.min(1000, math.max(128, 16 * #lanes))
 local endpoint, id = endpoints[1], args.event

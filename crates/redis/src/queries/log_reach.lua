@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
---@include frame old_rows
+--@include scripts/frame logs/old_rows
 local endpoint = endpoints[1]
 if not exists(endpoint) then return reach_reply{} end
 move_old_rows(endpoint)

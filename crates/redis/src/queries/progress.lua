@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key drops
 --@keys lane
---@include queue all_lanes
+--@include lanes/queue scripts/all_lanes
 --@records readings drop
 --@constants PROGRESS_AFTER_MS
 local endpoint = endpoints[1]

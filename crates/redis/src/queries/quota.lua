@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key failures
 --@keys endpoint key failures
---@include frame
+--@include scripts/frame
 local windows = {workspaces[1].failures}
 if policy.quota_by_endpoint == 1 then
   windows = {}

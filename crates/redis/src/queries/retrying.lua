@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue
---@include retry all_lanes
+--@include lease/retry scripts/all_lanes
 local endpoint, limit = endpoints[1], args.limit
 
 local found = {}

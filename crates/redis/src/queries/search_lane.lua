@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue
---@include seek
+--@include lanes/seek
 local lane, value, found = lanes[1], args.value, {}
 local position = first_from(lane, args.from)
 if position >= lane.waiting_events then return search_reply{} end

@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key
---@include frame
+--@include scripts/frame
 --@records hour
 local endpoint, hours = endpoints[1], {}
 local all_lanes, fields = read_all_lanes(endpoint)

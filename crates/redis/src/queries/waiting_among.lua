@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue
---@include seek all_lanes
+--@include lanes/seek scripts/all_lanes
 -- A number that is at most `NEAR` ahead is reached by reading on.
 local COST_PER_STEP, NEAR = 3000, 64
 

@@ -4,7 +4,7 @@
 --@keys partition key replaying
 --@keys workspace key
 --@keys endpoint key
---@include replay
+--@include replays/replay
 local endpoint = endpoints[1]
 if not exists(endpoint) or not is_next_replay(endpoint, args.replay) then return false end
 save_replay(endpoint, args.replay)

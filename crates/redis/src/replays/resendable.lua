@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_by_number
 --@keys lane queue kept
---@include kept all_lanes
+--@include lanes/kept scripts/all_lanes
 local endpoint, after, limit = endpoints[1], args.after, args.limit
 local dropped, kept = {}, {}
 local ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '(' .. after, '+inf', 'LIMIT', 0, limit)

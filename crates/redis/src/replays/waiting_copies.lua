@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key resent
 --@keys lane queue
---@include seek waiting all_lanes
+--@include lanes/seek replays/waiting scripts/all_lanes
 local COST_PER_STEP = 2000
 local found, examined = {}, 0
 for i, id in ipairs(args.ids) do

@@ -3,7 +3,7 @@
 -- The field `scans` of the workspace's hash has two numbers for each kind: the time of its last charge, and its debt then, in ms.
 --
 --@flags allow-oom
---@include time
+--@include scripts/time
 -- A kind without a charge for this long no longer runs, and takes no share from the others.
 local IDLE_MS = 3000
 if redis.call('EXISTS', args.workspace) == 0 then return 0 end

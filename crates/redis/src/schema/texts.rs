@@ -4,7 +4,7 @@
 //! formats from `constants` where they can. These places depend on the order of fields, and have to change with it:
 //!
 //! - `push_event`, `append_event`, `log_attempt` and `newest_attempt` complete metadata and rows by concatenation.
-//! - `lua/include/generations.lua` lists the fields of generations in order, and `packed_summary.lua` those of rows.
+//! - `lanes/generations.lua` lists the fields of generations in order, and `packed_summary.lua` those of rows.
 
 use crate::text_record::{TextFormat, text_record};
 

@@ -18,7 +18,7 @@ pub(crate) struct Context {
     pub now: Bytes,
     /// The record `policy`.
     pub policy: Bytes,
-    /// See `lua/include/frame.lua`.
+    /// See `scripts/frame.lua`.
     pub frame: Bytes,
 }
 
@@ -36,7 +36,7 @@ impl Context {
 pub(crate) trait Argument {
     fn write(&self, inputs: &mut Inputs);
 
-    /// The expression that reads it, with the functions of `lua/include/arguments.lua`.
+    /// The expression that reads it, with the functions of `scripts/arguments.lua`.
     fn lua(declarations: &mut Declarations) -> String;
 }
 

@@ -372,7 +372,7 @@ const VISIT_BUGS: &[Bug] = &[
 fn occurrences(text: &str) -> usize {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/redis/src");
     let entries = |folder: &Path| folder.read_dir().into_iter().flatten().map(|entry| entry.expect("an entry").path());
-    let folders = entries(&source).chain([source.join("lua/include")]);
+    let folders = entries(&source);
     let files =
         folders.flat_map(|folder| entries(&folder)).filter(|file| file.extension().is_some_and(|it| it == "lua"));
     let sources = files.map(|file| std::fs::read_to_string(file).expect("a text"));

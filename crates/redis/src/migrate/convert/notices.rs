@@ -1,5 +1,5 @@
 //! Copies the outbox of a partition. Notices get numbers in the order of their times, and the changes of an endpoint's
-//! state are chained as `lua/include/outbox.lua` describes.
+//! state are chained as `outbox/outbox.lua` describes.
 
 use std::collections::BTreeMap;
 

@@ -1,0 +1,52 @@
+-- Payloads of delivered and skipped events, which are kept for viewing and resending: the last `log_payloads` of each lane.
+-- The older ones may be in the list `kept`.
+--@include lanes/queue
+
+-- Calls `visit(metadata, body, lane)` for each kept payload of a lane, newest first, until it returns true.
+local function visit_kept(lane, visit)
+  local rest = policy.log_payloads
+  for _, source in ipairs({{lane.queue, lane.kept_events}, {lane.kept, call('LLEN', lane.kept) / 2}}) do
+    local list, available = source[1], source[2]
+    local count = math.min(rest, available)
+    local elements = count > 0 and call('LRANGE', list, 2 * (available - count), 2 * available - 1) or {}
+    for i = #elements - 1, 1, -2 do
+      if visit(elements[i], elements[i + 1], lane) then return end
+    end
+    rest = rest - count
+  end
+end
+
+-- Returns the metadata of a kept payload of a lane, or nil; the newest has the age 0. On request, also returns its body.
+local function kept_metadata(lane, age, with_body)
+  if age >= policy.log_payloads then return nil end
+  local list, index = lane.queue, lane.kept_events - 1 - age
+  if index < 0 then list, index = lane.kept, call('LLEN', lane.kept) / 2 + index end
+  if index < 0 then return nil end
+  return call('LINDEX', list, 2 * index), with_body and call('LINDEX', list, 2 * index + 1)
+end
+
+-- Deletes the oldest payloads of a complete lane beyond `count`. The list `kept` has `aside` of them.
+local function keep_newest_payloads(lane, aside, count)
+  local surplus = aside + lane.kept_events - count
+  if surplus > 0 and aside > 0 then delete_oldest(lane.endpoint, lane.kept, math.min(surplus, aside)) end
+  if surplus > aside then
+    delete_oldest(lane.endpoint, lane.queue, surplus - aside)
+    lane.kept_events, lane.changed = count, true
+  end
+end
+
+-- Finds the kept payload of an event. If there are several, returns the one with the highest number. Returns its metadata
+-- and body, or nil.
+local function find_kept(endpoint, id)
+  local metadata, body, highest = nil, nil, 0
+  for _, lane in ipairs(endpoint.lanes) do
+    visit_kept(lane, function(found, found_body)
+      if not string.find(found, id, 1, true) then return false end
+      local event = read_metadata(found)
+      if event.id ~= id or is_erased(event) then return false end
+      if event.seq > highest then metadata, body, highest = found, found_body, event.seq end
+      return true
+    end)
+  end
+  return metadata, body
+end

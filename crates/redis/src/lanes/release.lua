@@ -1,0 +1,41 @@
+-- Makes held lanes ready that may be attempted again.
+--@include health/health
+
+-- Makes an endpoint's held lanes ready. If it has just been enabled, lanes that wait become ready too, and start a new
+-- retry cycle. Only lanes of the oldest generation are released, and of these only the prober while the endpoint is
+-- failing. If the endpoint still may not send, the next claim holds the lane again.
+local function release_lanes(endpoint, is_newly_enabled)
+  load_all_lanes(endpoint)
+  for _, lane in ipairs(endpoint.lanes) do
+    local is_waiting = (lane.state == WAITING or lane.state == WAITING_WITH_TOKEN) and lane.due_ms > now
+    local is_released = lane.state == HELD and not waits_for_prober(lane) or is_waiting and is_newly_enabled
+    if is_oldest(lane) and is_released then make_ready(lane) end
+  end
+end
+
+-- Ends a pause that the receiver has asked for, because its owner has acted. The prober makes its attempt now. Lanes that
+-- were told to wait at the same time follow when it has delivered.
+local function end_pause(endpoint)
+  if endpoint.is_enabled == 0 or endpoint.is_restricted == 0 then return end
+  local health = health_of(endpoint)
+  if health.is_probing == 0 or health.not_before_ms <= now then return end
+  health.not_before_ms = 0
+  save_health(endpoint)
+  load_all_lanes(endpoint)
+  for _, lane in ipairs(endpoint.lanes) do
+    local waits = lane.state == WAITING and lane.due_ms > now
+    if waits or lane.state == HELD then
+      if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end
+      if waits then set_state(lane, READY, now) end
+    end
+  end
+end
+
+-- Writes everything that has changed. If the oldest generation of an endpoint has ended, the next one may send.
+local function save_and_release()
+  for i = 1, #endpoints do
+    if endpoints[i].has_new_oldest then release_lanes(endpoints[i]) end
+    choose_prober(endpoints[i])
+  end
+  save()
+end

@@ -1,0 +1,50 @@
+-- Backlogs beyond the plain limits. The rules are those of `memory_pressure::borrowing`.
+--
+-- A borrower's hash has the field `borrows`, and the partition's hash `borrowers` lists it for deliverers. A measurement
+-- ends the loan in both keys.
+--@include lanes/backlog
+--@records borrower measured_lane
+--@constants BORROW_FACTOR
+
+-- Returns the lanes whose events count towards the limits. If a queue was deleted or has the wrong type, its lane still counts
+-- the events that it had. The other lanes must not lose events for them, and the limits must still bound those lanes.
+local function limited_lanes(endpoint)
+  local limited = {}
+  for _, lane in ipairs(endpoint.lanes) do
+    if lane.waiting_events > 0 and (size_of('LLEN', lane.queue) or 0) > 0 then limited[#limited + 1] = lane end
+  end
+  return limited
+end
+
+-- Returns the bytes of these lanes and of the dropped list.
+local function stored_bytes(endpoint, limited)
+  local _, bytes = sum_backlog(limited)
+  return bytes + dropped_list(endpoint).bytes
+end
+
+local function exceeds_plain_limits(endpoint, limited)
+  return sum_backlog(limited) > policy.backlog_events or stored_bytes(endpoint, limited) > policy.backlog_bytes
+end
+
+local function has_loan(endpoint) return call('HEXISTS', endpoint.key, 'borrows') == 1 end
+
+-- Returns the endpoint's limits on events and bytes. `lends` is whether the caller lets endpoints become borrowers.
+local function limits_of(endpoint, lends)
+  local factor = (lends or has_loan(endpoint)) and BORROW_FACTOR or 1
+  return factor * policy.backlog_events, factor * policy.backlog_bytes
+end
+
+local function borrower_record(endpoint)
+  local texts, list = {}, dropped_list(endpoint)
+  for i, lane in ipairs(endpoint.lanes) do
+    texts[i] = make_measured_lane(lane.id, lane.kept_events, lane.waiting_events, lane.waiting_bytes)
+  end
+  return make_borrower(0, endpoint.last_seq, stored_generations(endpoint), list.events, list.bytes, table.concat(texts, ','))
+end
+
+local function borrow_if_needed(endpoint, limited, lends)
+  if lends and exceeds_plain_limits(endpoint, limited) then call('HSETNX', endpoint.key, 'borrows', '1') end
+  if not has_loan(endpoint) then return end
+  -- If the list is damaged, deliverers report that, and the limits still apply.
+  redis.pcall('HSETNX', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), borrower_record(endpoint))
+end

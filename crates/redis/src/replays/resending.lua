@@ -1,0 +1,36 @@
+-- Appends events again. All lanes of the endpoint must be loaded.
+--@include dropped/dropped lanes/release replays/waiting lanes/lane_choice
+--@constants METADATA_FROM_BYTES ORIGINAL_SEQ_PREFIX
+
+-- Returns the lanes of an endpoint's newest generation.
+local function newest_lanes(endpoint)
+  local generations = generations_of(endpoint)
+  return lanes_by_generation(endpoint)[generations[#generations].number]
+end
+
+-- Appends an event with a new number, and marks it as resent. It keeps the number that it had first. Returns its metadata
+-- from `bytes` on.
+local function push_again(targets, metadata, body)
+  local event = read_metadata(metadata)
+  local lane = lane_of(event.contact, targets)
+  -- If somebody has shortened the list, the copy must not pass for a kept event.
+  if not is_complete(lane) then
+    recount(lane)
+    clear_head(lane)
+  end
+  event.resent = 1
+  if policy.keeps_original_seq == 1 and not string.find(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '%d') then
+    event.unknown = ORIGINAL_SEQ_PREFIX .. decimal(event.seq) .. (event.unknown == '' and '' or ' ' .. event.unknown)
+  end
+  local pushed = string.match(pack_metadata(event), METADATA_FROM_BYTES)
+  push_event(lane, event.bytes, pushed, body)
+  record_copy(lane, event.id, lane.endpoint.last_seq)
+  local earlier_seq = original_seq_of(event)
+  if earlier_seq == 0 then earlier_seq = event.seq end
+  if earlier_seq > 0 then record_requeued(lane.endpoint, earlier_seq, lane.endpoint.last_seq, event) end
+  request_visit(lane.endpoint)
+  if lane.state == IDLE then
+    if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
+  end
+  return pushed
+end
