@@ -1,5 +1,10 @@
 //! The console over HTTP: sessions, permissions, forms, security headers and languages.
 
+mod console_url;
+mod embedding;
+mod platform_sign_in;
+mod sessions;
+
 use std::net::SocketAddr;
 use std::time::Duration;
 

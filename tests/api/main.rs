@@ -26,62 +26,23 @@ macro_rules! promises {
     };
 }
 
-mod access;
 mod archive;
-mod audit;
-mod batches;
-mod catalogue;
-mod chat;
-mod client_certificates;
-mod client_limits;
-mod conditions;
 mod console;
-mod console_url;
-mod editing;
-mod embedding;
+mod endpoint_settings;
 mod endpoints;
-mod erasure;
-mod event_list;
-mod event_states;
 mod event_types;
-mod foreign_names;
-mod general_wording;
-mod handover;
+mod failures;
+mod history;
 mod http_server;
-mod imports;
-mod lists;
-mod logs;
-mod notices;
-mod outages;
-mod pace;
+mod moving;
 mod pages;
-mod pages_errors;
-mod pages_events;
-mod pages_outage;
-mod pages_platform;
-mod pages_repair;
-mod pages_setup;
-mod pages_state;
-mod pages_support;
-mod pages_tabs;
-mod platform_sign_in;
 mod publishing;
-mod queue_positions;
-mod receiver_auth;
-mod resending;
 #[path = "../it/rig/redis_only.rs"]
 mod rig;
-mod searching;
+mod security;
 mod service;
-mod sessions;
-mod staff;
 #[path = "../it/rig/storage.rs"]
 mod storage;
-mod success;
-mod timeouts;
-mod tokens;
-mod unblock;
-mod url_verification;
 mod verify;
 mod workspaces;
 

@@ -1,5 +1,19 @@
 //! The console's pages for customers, used without JavaScript.
 
+mod catalogue;
+mod errors;
+mod event_list;
+pub mod events;
+mod general_wording;
+mod lists;
+pub mod outage;
+mod platform;
+mod repair;
+mod setup;
+mod state;
+mod support;
+mod tabs;
+
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-// The form of a webhook with a long catalogue. tests/api/catalogue.rs has one of 2,000 event types.
+// The form of a webhook with a long catalogue. tests/api/pages/catalogue.rs has one of 2,000 event types.
 "use strict";
 
 const assert = require("node:assert");

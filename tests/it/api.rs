@@ -5,6 +5,7 @@
 mod asyncapi;
 mod document;
 mod file;
+mod limits;
 mod lost_revocations;
 mod priority;
 mod rejected;

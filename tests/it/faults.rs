@@ -17,11 +17,6 @@
 //! tests/tools/reliability                                      # one at a time on an optimised build, with figures
 //! ```
 
-mod behind;
-mod borrowing;
-mod bounds;
-mod broker;
-mod clock;
 mod cluster;
 mod disk;
 mod durability;
@@ -33,10 +28,8 @@ pub mod installation;
 mod isolation;
 mod ledger;
 mod life;
-mod long_outage;
 mod lost_data;
 mod memory;
-mod network;
 mod planned_failovers;
 mod processes;
 pub mod proxy;
@@ -45,7 +38,6 @@ mod rabbit;
 mod redis;
 mod replicas;
 mod script;
-mod stops;
 mod upstream;
 mod versions;
 

@@ -1,5 +1,7 @@
 //! Plays the guide *Move to Recadero*, with its files and commands, for a shop that publishes all the time.
 
+mod foreign_names;
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;

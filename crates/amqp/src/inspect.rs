@@ -10,6 +10,10 @@
 //! Rejected: leaving everything to RabbitMQ's management API. Most installations do not let an application use it. It is
 //! only necessary for policies.
 
+mod management;
+pub(crate) mod policies;
+pub(crate) mod source_keys;
+
 use std::time::Duration;
 
 use futures_util::future::join_all;

@@ -83,14 +83,11 @@ pub mod condition_counts;
 pub mod damage;
 pub mod dropped_events;
 pub mod ephemeral;
-pub mod erasure;
 #[doc(hidden)]
 pub mod event_log;
 #[doc(hidden)]
 pub mod event_state;
 pub mod format;
-pub mod hand_over;
-pub mod history;
 #[doc(hidden)]
 pub mod identity;
 #[doc(hidden)]
@@ -100,23 +97,16 @@ pub mod journal;
 pub mod lease;
 pub mod maintenance;
 pub mod membership;
-pub mod notice_status;
 pub mod notice_urls;
 pub mod outbox;
-pub mod overview;
 mod queries;
-pub mod queue_place;
 pub mod queued_event;
 pub mod records;
 pub mod replays;
-pub mod restore;
-pub mod retrying_lane;
 #[doc(hidden)]
 pub mod scans;
-pub mod search;
-pub mod seek;
 
-pub use admin::AdminStore;
+pub use admin::{AdminStore, erasure, hand_over, restore};
 pub use append::AppendStore;
 pub use audit::AuditStore;
 pub use ephemeral::EphemeralStore;
@@ -125,7 +115,7 @@ pub use lease::LeaseStore;
 pub use maintenance::MaintenanceStore;
 pub use membership::MembershipStore;
 pub use outbox::OutboxStore;
-pub use queries::QueryStore;
+pub use queries::{QueryStore, history, notice_status, overview, queue_place, retrying_lane, search, seek};
 pub use replays::ReplayStore;
 
 pub use crate::observe::store_status::StoreError;

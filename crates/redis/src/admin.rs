@@ -34,14 +34,15 @@ use self::scripts::{
     Delete, Disable, HandOver, HandoverCode, PutCode, PutEndpoint, PutWorkspace, ReadRouting, RecordTest, Resend,
     Restore, RevokeTokens, RoutingChange, RoutingReply, SwitchCode, UnblockLane,
 };
+use crate::RedisStore;
 use crate::append::read_routing;
-use crate::generations::{Generation, Generations};
-use crate::reply::bytes;
+use crate::connection::reply::bytes;
+use crate::encoding::stored_config;
+use crate::encoding::unknown_fields::to_json_over;
+use crate::lanes::generations::{Generation, Generations};
 use crate::scans::Scan;
 use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
 use crate::scripts::arguments::{Digits, Key};
-use crate::unknown_fields::to_json_over;
-use crate::{RedisStore, stored_config};
 
 #[async_trait]
 impl AdminStore for RedisStore {

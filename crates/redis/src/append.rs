@@ -27,12 +27,12 @@ use tokio::sync::Mutex;
 use self::limits::FullEndpoints;
 use self::scripts::CountUnknownIds;
 use crate::RedisStore;
+use crate::connection::reply::{array, corrupt, optional_string};
 use crate::connection::{Connection, aof_repair, server_checks, store_error};
 use crate::durability::required::{Confirmation, RequiredDurability};
-use crate::keys::Keys;
 use crate::maintenance::memory::{self, LimitCheck};
-use crate::reply::{array, corrupt, optional_string};
 use crate::schema::constants;
+use crate::schema::keys::Keys;
 use crate::scripts::arguments::Key;
 
 /// The maximum number of events in one call.

@@ -13,7 +13,7 @@ use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
 use self::scripts::{AuditLog, RecordAudit};
 use crate::RedisStore;
-use crate::json::to_json;
+use crate::encoding::json::to_json;
 use crate::queries::page_of;
 use crate::scripts::arguments::Key;
 use crate::scripts::replies::Pairs;

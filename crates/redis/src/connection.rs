@@ -26,6 +26,7 @@ mod connector;
 mod error;
 pub(super) mod permissions;
 mod pool;
+pub(crate) mod reply;
 mod script_call;
 pub(crate) mod scripts;
 mod sentinel;

@@ -10,9 +10,9 @@ use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 use tokio::time::Instant;
 
+use crate::connection::reply::number;
 use crate::connection::{Connection, Primary, RESPONSE_TIMEOUT, is_command_unavailable, server_checks, store_error};
-use crate::keys::Keys;
-use crate::reply::number;
+use crate::schema::keys::Keys;
 
 /// Time limit for the confirmation by a disk or a replica. The server must reply before the client gives up.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(4);

@@ -32,7 +32,7 @@ use ring::aead::{Aad, MAX_TAG_LEN, Nonce};
 
 pub use self::key::EncryptionKey;
 pub(super) use self::stored_keys::{check_stored_keys, register_key, retire_keys};
-use crate::reply::corrupt;
+use crate::connection::reply::corrupt;
 
 /// What an encrypted value begins with. JSON never does.
 const MARKER: [u8; 4] = *b"\x01enc";

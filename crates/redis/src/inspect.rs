@@ -12,15 +12,15 @@ use recadero_core::store::Result;
 use redis::{Cmd, ServerErrorKind};
 use tokio::time::Instant;
 
+use crate::connection::reply::{array, number, string};
 use crate::connection::server_checks::ServerInfo;
 use crate::connection::{Connection, Connector, is_command_unavailable, permissions, server_checks};
 use crate::durability::{Durability, DurabilityCheck};
 use crate::encryption::check_stored_keys;
-use crate::keys::Keys;
 use crate::membership::format::StoredFormat;
 use crate::open::{Options, UNUSED_DELIVERER};
-use crate::reply::{array, number, string};
 use crate::schema::SCHEMA_VERSION;
+use crate::schema::keys::Keys;
 use crate::{maintenance::memory, replication};
 
 const SUBJECT: &str = "redis";

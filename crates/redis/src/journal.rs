@@ -23,13 +23,14 @@ use self::scripts::{
     ArchivedEvent, CutJournal, CutJournalOf, CutReply, ElementsReply, ErasuresReply, JournalKeys, JournalReply, Link,
     LinkArchive, ReadJournal, ReadNotes, ReadStatus, ResendArchived, SampleJournal, StoredErasures, TrimJournal,
 };
+use crate::RedisStore;
 use crate::connection::ScriptCall;
+use crate::connection::reply::{array_of, corrupt, number, optional_string};
 use crate::encryption::check_stored_keys;
-use crate::reply::{array_of, corrupt, number, optional_string};
+use crate::lanes::event;
 use crate::schema::texts::GapText;
 use crate::scripts::arguments::{Digits, Key};
 use crate::scripts::replies::Caught;
-use crate::{RedisStore, event};
 
 /// How much of its last element identifies the end of a part. It has the time, the endpoint and a number.
 const CHECK_BYTES: usize = 512;

@@ -24,17 +24,18 @@ use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Config;
 
 use self::scripts::{ClaimCode, ClaimLanes, ClaimReply, DueSetReply, FindDue, GiveBack, Postpone, Renew};
+use crate::RedisStore;
 use crate::connection::ScriptCall;
-use crate::event::StoredEvent;
-use crate::frame::{Frame, Layout};
-use crate::record::Record;
-use crate::reply::corrupt;
+use crate::connection::reply::corrupt;
+use crate::encoding::record::Record;
+use crate::encoding::stored_config;
+use crate::lanes::event::StoredEvent;
 use crate::schema::constants::HEALTHY;
 use crate::schema::{AttemptRecord, ClaimArguments, LeaseReply};
 use crate::scripts::Call as _;
 use crate::scripts::arguments::Digits;
+use crate::scripts::frame::{Frame, Layout};
 use crate::scripts::replies::Pairs;
-use crate::{RedisStore, stored_config};
 
 /// The maximum number of lanes in one call. Larger groups take several.
 const LANES_PER_CALL: usize = 128;

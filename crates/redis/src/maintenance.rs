@@ -25,10 +25,10 @@ use redis::{Pipeline, Value};
 
 use self::scripts::{ApplyWorkspace, CutHistory, Evict, Purge, PutMemoryReport, WarnBehind};
 use crate::RedisStore;
+use crate::connection::reply::{array, corrupt, number, optional_string, string};
 use crate::connection::{Connection, server_checks};
-use crate::generations::{Generations, parse_list};
-use crate::json::to_json;
-use crate::reply::{array, corrupt, number, optional_string, string};
+use crate::encoding::json::to_json;
+use crate::lanes::generations::{Generations, parse_list};
 use crate::scans::Scan;
 use crate::schema::constants::{INACTIVE_BACKLOG_PREFIX, SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
 use crate::schema::texts::DeletedEndpointText;

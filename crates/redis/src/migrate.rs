@@ -43,10 +43,10 @@ use crate::Options;
 use crate::connection::{Connection, Connector, server_checks};
 use crate::durability::DurabilityCheck;
 use crate::encryption::{Encryption, check_stored_keys, register_key};
-use crate::keys::Keys;
 use crate::membership::format::{OldKeysState, StoredFormat, check_served};
 use crate::replication::Replication;
 use crate::schema::SCHEMA_VERSION;
+use crate::schema::keys::Keys;
 
 /// The number of partitions that are converted at the same time, so that round trips overlap.
 const PARTITIONS_AT_ONCE: usize = 4;

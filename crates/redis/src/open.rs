@@ -12,16 +12,17 @@ use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::store::{Result, StoreError};
 
 use crate::admin::writers::Writers;
+use crate::connection::reply::{array, array_of, string};
 use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks};
 use crate::durability::required::RequiredDurability;
 use crate::durability::{Durability, DurabilityCheck};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
 use crate::identity::Identities;
-use crate::keys::Keys;
 use crate::membership::format::{Registration, StoredFormat};
 use crate::replication::Replication;
-use crate::reply::{array, array_of, string};
-use crate::{RedisStore, schema, watch};
+use crate::replication::watch;
+use crate::schema::keys::Keys;
+use crate::{RedisStore, schema};
 
 /// The number of keys that a step of [`RedisStore::erase`] looks at.
 const ERASE_KEYS_PER_STEP: usize = 1_000;

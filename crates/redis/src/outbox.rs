@@ -13,10 +13,10 @@ use recadero_core::store::{OutboxStore, Result};
 use redis::Value;
 
 use self::scripts::{LeaseNotices, NoticeReply, PutNoticeUrl, Settle};
+use crate::connection::reply::{array, bytes, corrupt};
+use crate::encoding::json::to_json;
 use crate::encryption::Owner;
-use crate::json::to_json;
 use crate::lease::scripts::FindDue;
-use crate::reply::{array, bytes, corrupt};
 use crate::schema::constants::{BEHIND_WARNING_KIND, NOTICE_URL_PREFIX};
 use crate::schema::texts::{EndpointNoticeText, NoticeText};
 use crate::scripts::arguments::Digits;

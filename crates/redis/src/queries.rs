@@ -38,11 +38,11 @@ use self::scripts::{
 };
 use crate::RedisStore;
 use crate::append::read_routing;
-use crate::event::StoredEvent;
-use crate::generations::{OnLanes, retry_on_change};
-use crate::log_row::LogRows;
-use crate::record::Record;
-use crate::reply::{array, bytes, corrupt, optional_string};
+use crate::connection::reply::{array, bytes, corrupt, optional_string};
+use crate::encoding::record::Record;
+use crate::lanes::event::StoredEvent;
+use crate::lanes::generations::{OnLanes, retry_on_change};
+use crate::logs::log_row::LogRows;
 use crate::scans::Scan;
 use crate::schema::LossRecord;
 use crate::schema::constants::EXTERNAL_ID_PREFIX;

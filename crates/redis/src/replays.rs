@@ -11,10 +11,10 @@ use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
 use self::scripts::{PutReplay, ReadResendable, ReadWaitingCopies, ReplayUpdate};
 use crate::RedisStore;
-use crate::event::StoredEvent;
+use crate::connection::reply::{corrupt, optional_string};
+use crate::encoding::unknown_fields::to_json_over;
+use crate::lanes::event::StoredEvent;
 use crate::queries::query_replies::split_dropped;
-use crate::reply::{corrupt, optional_string};
-use crate::unknown_fields::to_json_over;
 
 #[async_trait]
 impl ReplayStore for RedisStore {

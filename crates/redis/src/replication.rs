@@ -18,6 +18,7 @@
 //! Rejected: only following the Sentinels. They learn of a promotion up to a second after it happened.
 
 mod replicas;
+pub(crate) mod watch;
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -31,9 +32,9 @@ use redis::{Pipeline, RedisResult, Value};
 use tokio::time::{Instant, sleep_until};
 
 use self::replicas::{GRACE, Replicas, Status, WATCHED_GRACE};
+use crate::connection::reply::{array, number};
 use crate::connection::server_checks::ServerInfo;
 use crate::connection::{Connection, Connector, Primary, Witnesses, is_command_unavailable, store_error};
-use crate::reply::{array, number};
 
 /// Time limit of one `WAIT`. Then the state of the primary is checked, and it waits again.
 const WAIT_STEP: Duration = Duration::from_millis(250);

@@ -35,6 +35,7 @@
 
 mod calls;
 pub(super) mod constants;
+pub(crate) mod keys;
 #[cfg(test)]
 mod tests;
 pub(super) mod texts;
@@ -53,8 +54,8 @@ pub(super) use self::calls::{
     AppendedEvent, BatchArguments, ClaimArguments, CommitArguments, DeliveryArguments, Expectation, FollowersArguments,
     LeaseReply, Place, PreLeaseReply,
 };
-use crate::record::{FieldFormat, Narrow, Record, lua_enum, nested_records, record};
-use crate::text_record::TextFormat;
+use crate::encoding::record::{FieldFormat, Narrow, Record, lua_enum, nested_records, record};
+use crate::encoding::text_record::TextFormat;
 
 /// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
 /// `exhausted`, `dropped` and `expiring`, external ids, batches, and added routes (see `admin/stored_routing.lua`).

@@ -11,7 +11,7 @@
 //! - `--@constants <NAME> …` replaces these names by their values from [`constants`](crate::schema::constants). Unlike
 //!   locals, they cost nothing in a call.
 //! - `--@keys <kind> <name> …` says which keys of each partition, workspace, endpoint or lane of its
-//!   [frame](crate::frame) the script gets. A script without a frame has its keys among its arguments.
+//!   [frame](crate::scripts::frame) the script gets. A script without a frame has its keys among its arguments.
 //! - `--@flags <flag>` passes a flag to Redis. `allow-oom` is for scripts that free memory, and for small writes that
 //!   they depend on. Others that write are refused when Redis is full, before they have written anything.
 //!
@@ -26,6 +26,7 @@
 
 pub(crate) mod arguments;
 mod assembly;
+pub(crate) mod frame;
 mod inline;
 pub(crate) mod replies;
 

@@ -11,9 +11,9 @@ use recadero_core::attempts::egress::{Cause, Fault, Network, Reach, Stage};
 use recadero_core::ids::WorkspaceId;
 use tokio::time::Instant;
 
-use crate::connection::ConnectionState;
-use crate::dial_log::DialLog;
-use crate::failed_addresses::Failures;
+use crate::connecting::dial_log::DialLog;
+use crate::connecting::failed_addresses::Failures;
+use crate::kept_connections::connection::ConnectionState;
 use crate::resolve::lookup_permits::LookupPermit;
 
 tokio::task_local! {

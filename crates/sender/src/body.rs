@@ -18,8 +18,8 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use recadero_core::clock::Clock;
 
-use crate::connection::{ChosenConnection, ConnectionState, Usage};
-use crate::tcp::SMALL_BODY_BYTES_MAX;
+use crate::connecting::tcp::SMALL_BODY_BYTES_MAX;
+use crate::kept_connections::connection::{ChosenConnection, ConnectionState, Usage};
 
 /// Records when a connection begins to take a request, and how the connection had been used before. The
 /// request is open on the connection until the last clone is dropped.

@@ -19,9 +19,9 @@ use recadero_core::webhook::guard::ResolveError;
 use rustls::{AlertDescription, CertificateError};
 
 use crate::body::DeadlinePassed;
-use crate::egress::TunnelRefused;
+use crate::connecting::egress::TunnelRefused;
 use crate::error::{ConnectTimeout, causes, find_cause, root_cause};
-use crate::excerpt::clean;
+use crate::responses::excerpt::clean;
 
 /// The longest text of a library in a remark. Receivers control parts of it, such as the names in a certificate.
 const QUOTE_BYTES_MAX: usize = 250;

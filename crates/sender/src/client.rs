@@ -22,10 +22,10 @@ use recadero_core::webhook::header_names::LOWER_CASE;
 use url::Url;
 
 use crate::body::RequestBody;
-use crate::connect::Connector;
+use crate::connecting::connect::Connector;
+use crate::connecting::route::Route;
 use crate::error::SendError;
 use crate::header_case::HeaderCase;
-use crate::route::Route;
 
 /// How many idle connections to one host are kept. Many endpoints share the host of an automation service, and an append
 /// starts hundreds of their lanes at once. With fewer connections, most of each wave would need a TLS handshake.

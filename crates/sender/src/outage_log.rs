@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::egress::ProxyDown;
+use crate::connecting::egress::ProxyDown;
 use crate::error::root_cause;
 
 /// The shortest time between two lines about the same server.

@@ -27,7 +27,7 @@ use super::reserved_address::ReservedAddress;
 /// It is longer than the API's own timeout.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The refresh interval of a page (`crates/console/templates/console/live.html`).
+/// The refresh interval of a page (`crates/console/templates/console/webhooks/live.html`).
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The length of the random admin token of the run.

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, ids, names};
 use crate::console::{Browser, link};
-use crate::pages_events::{EVENTS as PAGE, rows, staff};
+use crate::pages::events::{EVENTS as PAGE, rows, staff};
 use crate::service::{Service, StoreKind};
 
 promises! {

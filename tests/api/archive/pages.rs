@@ -7,7 +7,7 @@ use recadero_core::attempts::retry::AfterFailure;
 
 use super::fixture::{Archived, DAY, names};
 use crate::console::{Browser, link, location};
-use crate::pages_events::{EVENTS, rows, staff};
+use crate::pages::events::{EVENTS, rows, staff};
 use crate::service::{StoreKind, lane};
 
 promises! {

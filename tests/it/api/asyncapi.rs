@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
 use serde_json::{Value, json};
 
-use crate::event_catalogue::EXAMPLE;
+use crate::publishing::event_catalogue::EXAMPLE;
 use crate::rig::node;
 use crate::rig::recadero::run;
 

@@ -5,7 +5,7 @@ use std::{env, fs};
 
 use serde_json::{Value, json};
 
-use crate::event_catalogue::EXAMPLE;
+use crate::publishing::event_catalogue::EXAMPLE;
 use crate::rig::nginx::Nginx;
 use crate::rig::python::python;
 use crate::rig::recadero::{ADMIN_TOKEN, run};

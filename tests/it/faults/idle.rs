@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use super::behind::Servers;
-use super::bounds::figure;
+use super::memory::behind::Servers;
+use super::memory::bounds::figure;
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]

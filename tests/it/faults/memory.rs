@@ -1,5 +1,10 @@
 //! A Redis that history or dead endpoints fill: what gives way, and what does not.
 
+pub mod behind;
+mod borrowing;
+pub mod bounds;
+mod long_outage;
+
 use std::ops::Range;
 
 use futures_util::{StreamExt as _, stream};

@@ -23,7 +23,7 @@ use super::installation::{Installation, create_endpoints, key, metric, set_plan,
 use super::proxy::Proxy;
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, sized};
-use crate::doctor::start_name_server;
+use crate::command_line::doctor::start_name_server;
 use crate::rig::haproxy::Haproxy;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::{Process, run, run_within};

@@ -1,5 +1,8 @@
 //! Recadero processes that are killed, stopped and replaced while the servers keep running.
 
+mod clock;
+mod stops;
+
 use std::time::{Duration, Instant};
 
 use super::figures::format_duration;

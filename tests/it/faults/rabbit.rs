@@ -1,6 +1,9 @@
 //! Faults of RabbitMQ under traffic: kills, closed connections and deleted queues. Also routers that are killed while
 //! they hold messages.
 
+mod broker;
+mod network;
+
 use std::time::Duration;
 
 use lapin::options::QueueDeleteOptions;

@@ -31,7 +31,7 @@ use crate::texts::{Text, Texts};
 
 /// The question before a link replaces the session of another workspace.
 #[derive(Template)]
-#[template(path = "console/enter.html")]
+#[template(path = "console/access/enter.html")]
 struct SwitchWorkspace {
     page: Page,
     texts: &'static Texts,
@@ -41,7 +41,7 @@ struct SwitchWorkspace {
 }
 
 #[derive(Template)]
-#[template(path = "console/sign_in.html")]
+#[template(path = "console/access/sign_in.html")]
 struct SignIn {
     page: Page,
     texts: &'static Texts,

@@ -49,7 +49,7 @@ const PAGE_ROWS: usize = 25;
 const NEW_MAX: usize = 99;
 
 #[derive(Template)]
-#[template(path = "console/attempts.html")]
+#[template(path = "console/events/attempts.html")]
 struct Attempts {
     page: Page,
     texts: &'static Texts,

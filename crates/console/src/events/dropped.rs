@@ -46,7 +46,7 @@ use filters::{Filters, reasons};
 const PAGE_ROWS: usize = 50;
 
 #[derive(Template)]
-#[template(path = "console/dropped.html")]
+#[template(path = "console/events/dropped.html")]
 struct DroppedEvents {
     page: Page,
     texts: &'static Texts,

@@ -50,7 +50,7 @@ mod unblock;
 const ATTEMPTS_MAX: usize = 20;
 
 #[derive(Template)]
-#[template(path = "console/event.html")]
+#[template(path = "console/events/event.html")]
 struct EventPage {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -36,7 +36,7 @@ const STORED_ROWS_MAX: usize = 100;
 const NAMES_MAX: usize = 2;
 
 #[derive(Template)]
-#[template(path = "console/found_events.html")]
+#[template(path = "console/events/found_events.html")]
 pub struct FoundEvents {
     texts: &'static Texts,
     rows: Vec<Row>,

@@ -32,7 +32,7 @@ use crate::widgets::{event_names, list_page};
 const PAGE_ROWS: usize = 50;
 
 #[derive(Template)]
-#[template(path = "console/queue.html")]
+#[template(path = "console/events/queue.html")]
 struct Queue {
     page: Page,
     texts: &'static Texts,

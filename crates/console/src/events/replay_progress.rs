@@ -20,7 +20,7 @@ use crate::widgets::timestamp::Timestamp;
 const RESULT_SHOWN_MS: u64 = 3_600_000;
 
 #[derive(Template)]
-#[template(path = "console/replay_progress.html")]
+#[template(path = "console/events/replay_progress.html")]
 pub struct ReplayProgress {
     page: Page,
     /// The path of the endpoint's page.

@@ -34,7 +34,7 @@ pub use selection::Selection;
 
 /// A button that leads to the confirmation.
 #[derive(Template)]
-#[template(path = "console/send_again.html")]
+#[template(path = "console/events/send_again.html")]
 pub struct SendAgain {
     page: Page,
     /// The path of the endpoint's page.
@@ -80,7 +80,7 @@ pub fn may_resend(page: &Page, endpoint: &Endpoint) -> bool {
 }
 
 #[derive(Template)]
-#[template(path = "console/nothing_to_send.html")]
+#[template(path = "console/events/nothing_to_send.html")]
 struct NothingToSend {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

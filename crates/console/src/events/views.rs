@@ -26,7 +26,7 @@ pub enum View {
 }
 
 #[derive(Template)]
-#[template(path = "console/event_views.html")]
+#[template(path = "console/events/event_views.html")]
 pub struct Views {
     texts: &'static Texts,
     links: [Link; 5],

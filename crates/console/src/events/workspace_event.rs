@@ -43,7 +43,7 @@ const CONCURRENT_READS: usize = 4;
 const ATTEMPTS_MAX: usize = 5;
 
 #[derive(Template)]
-#[template(path = "console/workspace_event.html")]
+#[template(path = "console/events/workspace_event.html")]
 struct EventPage {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -18,7 +18,7 @@ use crate::widgets::periods::Periods;
 use crate::widgets::{event_names, time_field};
 
 #[derive(Template)]
-#[template(path = "console/workspace_events.html")]
+#[template(path = "console/events/workspace_events.html")]
 struct WorkspaceEvents {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -10,7 +10,7 @@ use super::request_context::RequestContext;
 use crate::texts::{Text, Texts};
 
 #[derive(Template)]
-#[template(path = "console/error_page.html")]
+#[template(path = "console/layout/error_page.html")]
 struct ErrorPage {
     page: Page,
     texts: &'static Texts,

@@ -247,21 +247,21 @@ impl<S: Send + Sync> FromRequestParts<S> for Page {
 
 /// The files that a page loads, and its settings.
 #[derive(Template)]
-#[template(path = "console/head.html")]
+#[template(path = "console/layout/head.html")]
 pub struct Head<'a> {
     pub page: &'a Page,
 }
 
 /// The bar at the top, with the administrators' menu.
 #[derive(Template)]
-#[template(path = "console/top.html")]
+#[template(path = "console/layout/top.html")]
 pub struct Top<'a> {
     pub page: &'a Page,
 }
 
 /// The links to the pages above this one.
 #[derive(Template)]
-#[template(path = "console/breadcrumbs.html")]
+#[template(path = "console/layout/breadcrumbs.html")]
 pub struct Breadcrumbs<'a> {
     pub page: &'a Page,
     pub breadcrumbs: &'a [Breadcrumb],
@@ -269,7 +269,7 @@ pub struct Breadcrumbs<'a> {
 
 /// The links to the pages of a workspace.
 #[derive(Template)]
-#[template(path = "console/workspace_tabs.html")]
+#[template(path = "console/layout/workspace_tabs.html")]
 pub struct WorkspaceTabs<'a> {
     page: &'a Page,
     tabs: Vec<(&'a str, Text)>,
@@ -277,7 +277,7 @@ pub struct WorkspaceTabs<'a> {
 }
 
 #[derive(Template)]
-#[template(path = "console/footer.html")]
+#[template(path = "console/layout/footer.html")]
 pub struct Footer<'a> {
     pub page: &'a Page,
 }

@@ -51,7 +51,7 @@ const ATTEMPTS_MAX: usize = 100;
 const CONCURRENT_READS: usize = 16;
 
 #[derive(Template)]
-#[template(path = "console/attention.html")]
+#[template(path = "console/platform/attention.html")]
 struct NeedsAttention {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -21,7 +21,7 @@ use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::webhook_name::WebhookName;
 
 #[derive(Template)]
-#[template(path = "console/demo.html")]
+#[template(path = "console/platform/demo.html")]
 struct DemoPage {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -28,7 +28,7 @@ use crate::widgets::list_page::PageLinks;
 const PAGE_ROWS: usize = 25;
 
 #[derive(Template)]
-#[template(path = "console/rejected.html")]
+#[template(path = "console/platform/rejected.html")]
 struct RejectedEvents {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -35,7 +35,7 @@ const RESULTS_MAX: usize = 25;
 const CONCURRENT_READS: usize = 8;
 
 #[derive(Template)]
-#[template(path = "console/search.html")]
+#[template(path = "console/platform/search.html")]
 struct Results {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

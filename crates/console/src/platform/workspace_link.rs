@@ -11,7 +11,7 @@ use crate::frame::page::Page;
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/workspace_link.html")]
+#[template(path = "console/platform/workspace_link.html")]
 pub struct WorkspaceLink {
     path: String,
     pub id: WorkspaceId,

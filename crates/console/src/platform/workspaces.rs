@@ -32,7 +32,7 @@ const PAGE_ROWS: usize = 50;
 const CONCURRENT_READS: usize = 16;
 
 #[derive(Template)]
-#[template(path = "console/workspaces.html")]
+#[template(path = "console/platform/workspaces.html")]
 struct Workspaces {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

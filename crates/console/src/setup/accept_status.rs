@@ -27,7 +27,7 @@ use crate::webhooks::questions::endpoint_path;
 
 /// The button below the explanation of a failure.
 #[derive(Template)]
-#[template(path = "console/accept_status.html")]
+#[template(path = "console/setup/accept_status.html")]
 pub struct AcceptStatus {
     page: Page,
     /// The path of the endpoint's page.

@@ -39,7 +39,7 @@ impl Rule {
 
 /// A part of a form.
 #[derive(Template)]
-#[template(path = "console/after_last_attempt.html")]
+#[template(path = "console/setup/after_last_attempt.html")]
 pub struct AfterLastAttempt {
     title: Text,
     /// Each rule with its value, and whether it is selected.

@@ -35,7 +35,7 @@ pub struct ChatValues {
 
 /// The part of the form below the events. It is empty for JSON.
 #[derive(Template)]
-#[template(path = "console/chat_preview.html")]
+#[template(path = "console/setup/chat_preview.html")]
 pub struct Preview {
     texts: &'static Texts,
     chat: ChatValues,

@@ -53,7 +53,7 @@ impl CertificateValues {
 
 /// A part of a form. It never contains a private key, so the user has to enter it again after an error.
 #[derive(Template)]
-#[template(path = "console/certificate_fields.html")]
+#[template(path = "console/setup/certificate_fields.html")]
 pub struct CertificateFields {
     texts: &'static Texts,
     certificate: Safe<String>,

@@ -21,7 +21,7 @@ use crate::widgets::timestamp::Timestamp;
 
 /// The response to a press of the button: a page, of which the script only shows the result.
 #[derive(Template)]
-#[template(path = "console/condition_trial.html")]
+#[template(path = "console/setup/condition_trial.html")]
 struct Trial {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

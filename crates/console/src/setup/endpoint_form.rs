@@ -50,7 +50,7 @@ mod errors;
 mod fields;
 
 #[derive(Template)]
-#[template(path = "console/endpoint_form.html")]
+#[template(path = "console/setup/endpoint_form.html")]
 struct Form {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,
@@ -110,7 +110,7 @@ impl Form {
 
 /// The options of one type of a long catalogue, as a part of the form.
 #[derive(Template)]
-#[template(path = "console/event_options.html")]
+#[template(path = "console/setup/event_options.html")]
 struct TypeOptions {
     page: Page,
     texts: &'static Texts,

@@ -10,7 +10,7 @@ use crate::frame::page::Page;
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/exclusions.html")]
+#[template(path = "console/setup/exclusions.html")]
 pub struct Exclusions {
     text: String,
     pub is_warning: bool,

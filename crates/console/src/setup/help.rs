@@ -18,7 +18,7 @@ use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::duration;
 
 #[derive(Template)]
-#[template(path = "console/help.html")]
+#[template(path = "console/setup/help.html")]
 struct Help {
     page: Page,
     texts: &'static Texts,

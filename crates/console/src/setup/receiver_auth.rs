@@ -99,7 +99,7 @@ impl AuthValues {
 
 /// A part of a form.
 #[derive(Template)]
-#[template(path = "console/auth_fields.html")]
+#[template(path = "console/setup/auth_fields.html")]
 pub struct AuthFields {
     texts: &'static Texts,
     kind: String,

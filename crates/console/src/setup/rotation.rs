@@ -12,7 +12,7 @@ use crate::widgets::timestamp::Timestamp;
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/rotation.html")]
+#[template(path = "console/setup/rotation.html")]
 pub struct Overlap {
     texts: &'static Texts,
     endpoint_path: String,

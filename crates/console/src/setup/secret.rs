@@ -44,13 +44,13 @@ macro_rules! snippet {
     };
 }
 
-/// `tests/it/examples/receivers.rs` runs them.
+/// `tests/it/receiving/examples/receivers.rs` runs them.
 const SNIPPETS: [Snippet; 4] =
     [snippet!("JavaScript (Node)", "js"), snippet!("Python", "py"), snippet!("PHP", "php"), snippet!("Go", "go")];
 
 /// The signature headers with their snippets, as a part of a page.
 #[derive(Template)]
-#[template(path = "console/snippets.html")]
+#[template(path = "console/setup/snippets.html")]
 pub struct Snippets {
     texts: &'static Texts,
     schemes: Vec<Scheme>,
@@ -92,7 +92,7 @@ impl Snippets {
 }
 
 #[derive(Template)]
-#[template(path = "console/secret.html")]
+#[template(path = "console/setup/secret.html")]
 struct Secret<'a> {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -29,7 +29,7 @@ use crate::widgets::event_names::{includes_all, name};
 use crate::widgets::timestamp::{Timestamp, duration};
 
 #[derive(Template)]
-#[template(path = "console/settings.html")]
+#[template(path = "console/setup/settings.html")]
 struct SettingsPage {
     page: Page,
     texts: &'static Texts,

@@ -27,7 +27,7 @@ use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::webhooks::questions::endpoint_path;
 
 #[derive(Template)]
-#[template(path = "console/signing.html")]
+#[template(path = "console/setup/signing.html")]
 struct SigningPage {
     page: Page,
     texts: &'static Texts,
@@ -37,7 +37,7 @@ struct SigningPage {
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/signing_section.html")]
+#[template(path = "console/setup/signing_section.html")]
 pub struct Signing {
     page: Page,
     texts: &'static Texts,

@@ -26,7 +26,7 @@ use crate::widgets::panel::Panel;
 use crate::widgets::timestamp::Timestamp;
 
 #[derive(Template)]
-#[template(path = "console/endpoint.html")]
+#[template(path = "console/webhooks/endpoint.html")]
 struct EndpointPage {
     page: Page,
     texts: &'static Texts,

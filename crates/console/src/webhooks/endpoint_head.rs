@@ -68,7 +68,7 @@ impl Tab {
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/endpoint_head.html")]
+#[template(path = "console/webhooks/endpoint_head.html")]
 pub struct EndpointHead {
     texts: &'static Texts,
     name: WebhookName,
@@ -117,7 +117,7 @@ impl EndpointHead {
 
 /// What can be done with an endpoint: one button for the most likely action, and a menu with the others.
 #[derive(Template)]
-#[template(path = "console/endpoint_actions.html")]
+#[template(path = "console/webhooks/endpoint_actions.html")]
 pub struct EndpointActions {
     texts: &'static Texts,
     path: String,

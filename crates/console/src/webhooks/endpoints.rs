@@ -48,7 +48,7 @@ const CONCURRENT_READS: usize = 16;
 const NAMES_MAX: usize = 2;
 
 #[derive(Template)]
-#[template(path = "console/endpoints.html")]
+#[template(path = "console/webhooks/endpoints.html")]
 struct Endpoints {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -33,7 +33,7 @@ impl Undelivered {
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/figures.html")]
+#[template(path = "console/webhooks/figures.html")]
 pub struct Figures {
     texts: &'static Texts,
     /// The path of the endpoint's page.

@@ -45,7 +45,7 @@ const EVENTS: usize = 5;
 const ATTEMPTS: usize = 50;
 
 #[derive(Template)]
-#[template(path = "console/live.html")]
+#[template(path = "console/webhooks/live.html")]
 pub struct Live {
     texts: &'static Texts,
     path: String,

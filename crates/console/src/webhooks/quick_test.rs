@@ -51,7 +51,7 @@ impl Place {
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/quick_test.html")]
+#[template(path = "console/webhooks/quick_test.html")]
 pub struct QuickTest {
     page: Page,
     /// The path of the endpoint's page.

@@ -22,7 +22,7 @@ const LISTED_MAX: usize = 10;
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/quota.html")]
+#[template(path = "console/webhooks/quota.html")]
 pub struct Quota {
     texts: &'static Texts,
     /// How much of the quota is used, from 0 to 100.

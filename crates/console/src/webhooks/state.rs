@@ -133,7 +133,7 @@ impl State {
 
 /// A state with its cause, as a part of a page.
 #[derive(Template)]
-#[template(path = "console/state.html")]
+#[template(path = "console/webhooks/state.html")]
 pub struct StateWithCause {
     state: State,
     label: Text,

@@ -35,7 +35,7 @@ const BACKLOG_AGE_MIN_MS: u64 = 10_000;
 
 /// A part of a page.
 #[derive(Template)]
-#[template(path = "console/story.html")]
+#[template(path = "console/webhooks/story.html")]
 pub struct Story {
     texts: &'static Texts,
     state: State,

@@ -35,7 +35,7 @@ use crate::widgets::{body, event_names, result};
 const ANY_TYPE: &str = "webhook.test";
 
 #[derive(Template)]
-#[template(path = "console/test_event.html")]
+#[template(path = "console/webhooks/test_event.html")]
 struct TestPage {
     page: Page,
     texts: &'static Texts,

@@ -28,7 +28,7 @@ struct Bar {
 
 /// Delivered and failed attempts per hour, for a row of a table.
 #[derive(Template)]
-#[template(path = "console/chart_small.html")]
+#[template(path = "console/widgets/chart_small.html")]
 pub struct SmallChart {
     width: u64,
     height: u64,
@@ -46,7 +46,7 @@ impl HtmlSafe for SmallChart {}
 
 /// A chart with axes, a legend and a table.
 #[derive(Template)]
-#[template(path = "console/chart.html")]
+#[template(path = "console/widgets/chart.html")]
 pub struct Chart {
     texts: &'static Texts,
     id: &'static str,

@@ -14,7 +14,7 @@ use crate::webhooks::quick_test::QuickTest;
 use crate::widgets::timestamp::Timestamp;
 
 #[derive(Template)]
-#[template(path = "console/confirm.html")]
+#[template(path = "console/widgets/confirm.html")]
 struct ConfirmPage {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -11,7 +11,7 @@ const AUTOMATIC_STEPS_MAX: u64 = 50;
 
 /// It must be within an element with the id `searching`, which the same element of the next step replaces.
 #[derive(Template)]
-#[template(path = "console/continuation.html")]
+#[template(path = "console/widgets/continuation.html")]
 pub struct Continuation {
     texts: &'static Texts,
     /// The page of the next step.

@@ -76,7 +76,7 @@ impl<T> ListPage<T> {
 
 /// A part of a page. Empty if the list has only one page.
 #[derive(Template)]
-#[template(path = "console/page_links.html")]
+#[template(path = "console/widgets/page_links.html")]
 pub struct PageLinks {
     texts: &'static Texts,
     first: Option<String>,

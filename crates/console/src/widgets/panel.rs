@@ -13,7 +13,7 @@ use crate::events::attempt_summary::path_segment;
 use crate::texts::Texts;
 
 #[derive(Template)]
-#[template(path = "console/panel.html")]
+#[template(path = "console/widgets/panel.html")]
 pub struct Panel {
     texts: &'static Texts,
     /// What the paths of all events begin with.

@@ -52,7 +52,7 @@ impl RateValues {
 
 /// A part of a form.
 #[derive(Template)]
-#[template(path = "console/rate_fields.html")]
+#[template(path = "console/widgets/rate_fields.html")]
 pub struct RateFields {
     title: Text,
     hint: Text,

@@ -58,7 +58,7 @@ impl<C: Column> Sort<C> {
 
 /// A heading of a table. Without a URL, it is not a link.
 #[derive(Template)]
-#[template(path = "console/heading.html")]
+#[template(path = "console/widgets/heading.html")]
 pub struct Heading {
     label: Text,
     class: Text,

@@ -16,7 +16,7 @@ const URL_END_CHARS: usize = 14;
 
 /// A part of a page, usually the text of a link.
 #[derive(Template)]
-#[template(path = "console/webhook_name.html")]
+#[template(path = "console/widgets/webhook_name.html")]
 pub struct WebhookName {
     url: String,
     description: String,

@@ -34,7 +34,7 @@ use crate::widgets::{list_page, time_field};
 const PAGE_ROWS: usize = 50;
 
 #[derive(Template)]
-#[template(path = "console/audit.html")]
+#[template(path = "console/workspace/audit.html")]
 struct AuditPage {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,
@@ -44,7 +44,7 @@ struct AuditPage {
 
 /// The entries about an endpoint.
 #[derive(Template)]
-#[template(path = "console/activity.html")]
+#[template(path = "console/workspace/activity.html")]
 struct ActivityPage {
     page: Page,
     texts: &'static Texts,
@@ -54,7 +54,7 @@ struct ActivityPage {
 
 /// The filters and the entries, as a part of a page.
 #[derive(Template)]
-#[template(path = "console/audit_log.html")]
+#[template(path = "console/workspace/audit_log.html")]
 struct AuditLog {
     periods: Periods,
     page: Page,

@@ -22,7 +22,7 @@ use crate::widgets::confirm::Question;
 use crate::widgets::timestamp::Timestamp;
 
 #[derive(Template)]
-#[template(path = "console/erasure.html")]
+#[template(path = "console/workspace/erasure.html")]
 struct ErasureForm {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,
@@ -33,7 +33,7 @@ struct ErasureForm {
 }
 
 #[derive(Template)]
-#[template(path = "console/erasure_receipt.html")]
+#[template(path = "console/workspace/erasure_receipt.html")]
 struct Receipt {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

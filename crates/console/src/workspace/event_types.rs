@@ -23,7 +23,7 @@ use crate::widgets::url_query::url_query;
 const PAGE_ROWS: usize = 30;
 
 #[derive(Template)]
-#[template(path = "console/event_types.html")]
+#[template(path = "console/workspace/event_types.html")]
 struct EventTypesPage {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

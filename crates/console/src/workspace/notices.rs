@@ -21,7 +21,7 @@ use crate::frame::problem::explain;
 use crate::texts::{Text, Texts};
 
 #[derive(Template)]
-#[template(path = "console/notices.html")]
+#[template(path = "console/workspace/notices.html")]
 struct Notices {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

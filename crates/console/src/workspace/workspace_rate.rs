@@ -21,7 +21,7 @@ use crate::texts::Texts;
 use crate::widgets::rate::{RateFields, RateValues};
 
 #[derive(Template)]
-#[template(path = "console/workspace_rate.html")]
+#[template(path = "console/workspace/workspace_rate.html")]
 struct WorkspaceRate {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,

@@ -1,7 +1,7 @@
 //! What JSON libraries make of a document when they parse it and write it again.
 //!
 //! Many receivers and publishers sign such a copy instead of the bytes that were sent. The copies explain why their
-//! signatures differ. `tests/it/json_writers.rs` compares them with those of the libraries themselves.
+//! signatures differ. `tests/it/receiving/json_writers.rs` compares them with those of the libraries themselves.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -1,5 +1,9 @@
 //! Changes that people make: workspaces, endpoints, tokens and resent events.
 
+pub mod erasure;
+pub mod hand_over;
+pub mod restore;
+
 use std::time::Duration;
 
 use async_trait::async_trait;

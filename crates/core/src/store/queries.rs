@@ -1,5 +1,13 @@
 //! What the API and the console show: workspaces, endpoints, the error quota, attempts and dropped events.
 
+pub mod history;
+pub mod notice_status;
+pub mod overview;
+pub mod queue_place;
+pub mod retrying_lane;
+pub mod search;
+pub mod seek;
+
 use std::ops::Range;
 use std::time::Duration;
 

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use super::scripts::{Enable, EnableReply};
 use crate::RedisStore;
-use crate::reply::{array_of, number};
+use crate::connection::reply::{array_of, number};
 use crate::scans::Scan;
 
 const NEXT_STEP: Enable = Enable { discards: false, limit: 100, unlisted_max: 1_000, continues: true };

@@ -9,11 +9,11 @@ use recadero_core::store::journal::{Erased, Marked};
 
 use super::scripts::{EraseContact, ErasureReply};
 use crate::RedisStore;
-use crate::event::contact_text;
-use crate::generations::{OnLanes, retry_on_change};
+use crate::connection::reply::corrupt;
+use crate::encoding::json::to_json;
 use crate::journal::scripts::{MarkCode, MarkErased};
-use crate::json::to_json;
-use crate::reply::corrupt;
+use crate::lanes::event::contact_text;
+use crate::lanes::generations::{OnLanes, retry_on_change};
 use crate::scans::Scan;
 
 #[async_trait]

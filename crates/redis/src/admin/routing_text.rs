@@ -13,10 +13,10 @@ use recadero_core::routing::route::Route;
 use recadero_core::store::Result;
 use serde_json::value::RawValue;
 
-use crate::json::to_json;
-use crate::reply::corrupt;
+use crate::connection::reply::corrupt;
+use crate::encoding::json::to_json;
+use crate::encoding::unknown_fields::to_json_over;
 use crate::schema::constants::FIRST_ROUTING_VERSION;
-use crate::unknown_fields::to_json_over;
 
 /// Precedes an added route. JSON never contains it.
 const SEPARATOR: char = '\0';

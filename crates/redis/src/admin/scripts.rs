@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use recadero_core::ids::LaneId;
 
-use crate::generations::OnLanes;
+use crate::lanes::generations::OnLanes;
 use crate::scripts::arguments::{Digits, Key, arguments};
 use crate::scripts::declare_scripts;
 use crate::scripts::replies::{replies, reply_enum};

@@ -11,7 +11,7 @@ use recadero_core::ids::{WorkspaceId, fnv1a};
 use recadero_core::store::Result;
 use tokio::sync::Mutex;
 
-use crate::generations::too_many_changes;
+use crate::lanes::generations::too_many_changes;
 
 /// The number of locks. Workspaces that share one wait for each other, for some milliseconds.
 const LOCKS: u64 = 256;

@@ -13,13 +13,13 @@ use recadero_core::store::format::FORMAT_ID_CONTENTS;
 use super::scripts::{AppendEvents, AppendReply, ConfigReply, OutdatedReply, PartReply};
 use super::{RedisAppender, id_digest, limits, read_routing};
 use crate::connection::ScriptCall;
-use crate::event;
-use crate::frame::{Frame, Layout, number};
+use crate::connection::reply::{corrupt, nth};
+use crate::encoding::record::Record as _;
+use crate::lanes::event;
 use crate::lease::token_bytes;
-use crate::record::Record as _;
-use crate::reply::{corrupt, nth};
 use crate::schema::{AppendedEvent, PreLeaseReply, constants};
 use crate::scripts::Call as _;
+use crate::scripts::frame::{Frame, Layout, number};
 
 impl RedisAppender {
     /// Appends events in one call, and adds the result.

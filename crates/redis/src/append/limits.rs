@@ -16,7 +16,7 @@ use recadero_core::store::{Result, StoreError};
 
 use super::RedisAppender;
 use crate::connection::{Connection, ScriptCall};
-use crate::generations::{Generations, OnLanes};
+use crate::lanes::generations::{Generations, OnLanes};
 use crate::maintenance::EndpointPath as Path;
 use crate::maintenance::scripts::{Trim, TrimReply};
 

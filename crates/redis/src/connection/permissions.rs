@@ -9,7 +9,7 @@ use redis::{Cmd, ServerErrorKind};
 use super::client::Connection;
 use super::connector::Connector;
 use super::server_checks::memory_info;
-use crate::reply::string;
+use crate::connection::reply::string;
 
 struct MissingPermission {
     name: &'static str,

@@ -9,7 +9,7 @@ use redis::{Cmd, ErrorKind, ServerErrorKind, Value};
 use super::client::Connection;
 use super::error::store_error;
 use super::server_time::{READ_TIME, ServerTime};
-use crate::reply::array_of;
+use crate::connection::reply::array_of;
 use crate::scripts::arguments::{Context, Inputs};
 use crate::scripts::replies::Reply;
 use crate::scripts::{Call, Script};

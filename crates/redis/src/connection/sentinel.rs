@@ -34,7 +34,7 @@ use super::error::is_command_unavailable;
 use super::server::Server;
 use super::slots::Node;
 use super::subscription::subscribe;
-use crate::reply::string;
+use crate::connection::reply::string;
 
 /// How long to wait for the next Sentinel once one has replied, and once most have.
 const WAIT_FOR_MAJORITY: Duration = Duration::from_secs(1);

@@ -11,7 +11,7 @@ use redis::{Cmd, Pipeline, RedisResult, Value};
 
 use super::client::{Connection, Primary};
 use super::error::{is_command_unavailable, store_error};
-use crate::reply::{array, bytes, string};
+use crate::connection::reply::{array, bytes, string};
 
 /// Fails if a server deletes events when its memory is full.
 pub async fn check_eviction_policy(connection: &mut Connection) -> Result<()> {

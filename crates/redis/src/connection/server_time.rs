@@ -6,7 +6,7 @@
 use recadero_core::store::Result;
 use redis::Value;
 
-use crate::reply::{array_of, number};
+use crate::connection::reply::{array_of, number};
 
 /// Returns a [`ServerTime`]. Unlike the commands that it calls, a script can have a key, which selects the node.
 pub(super) const READ_TIME: &str = "#!lua flags=no-writes

@@ -10,7 +10,7 @@ use recadero_core::store::{Result, StoreError};
 use redis::cluster_routing::Slot;
 use redis::{Cmd, Value};
 
-use crate::reply::{array, number, optional_string};
+use crate::connection::reply::{array, number, optional_string};
 
 /// The number of each slot, which the client library hides.
 static SLOT_NUMBERS: LazyLock<HashMap<Slot, u16>> =

@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 
 use super::{Destination, Durability, DurabilityCheck, SYNC_BEGUN_AFTER, trial_keys, try_early_confirmation};
 use crate::connection::{Connection, server_checks};
-use crate::keys::Keys;
+use crate::schema::keys::Keys;
 
 /// The durability `disk` or `replica` of a store.
 pub(crate) struct RequiredDurability {

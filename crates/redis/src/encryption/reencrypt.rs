@@ -10,15 +10,16 @@ use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, Value};
 
 use super::scripts::{Replace, Replacement};
+use crate::RedisStore;
+use crate::connection::reply::{array, bytes};
+use crate::encoding::stored_config;
 use crate::encryption::{Owner, retire_keys};
-use crate::event::StoredEvent;
+use crate::lanes::event::StoredEvent;
 use crate::queries::all_partitions::WorkspacePosition;
 use crate::queries::query_replies::split_dropped;
 use crate::queries::scripts::{DroppedReply, Page, ReadDropped};
-use crate::reply::{array, bytes};
 use crate::schema::constants::{ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
 use crate::scripts::arguments::{Digits, Key};
-use crate::{RedisStore, stored_config};
 
 /// The maximum number of events, attempts or other values in one step.
 const VALUES_PER_STEP: usize = 32;

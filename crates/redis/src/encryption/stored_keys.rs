@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use recadero_core::store::{Result, StoreError};
 
 use super::Encryption;
+use crate::connection::reply::{array, string};
 use crate::connection::{Connection, store_error};
-use crate::keys::Keys;
-use crate::reply::{array, string};
+use crate::schema::keys::Keys;
 
 /// Fingerprints by id.
 type StoredKeys = BTreeMap<String, String>;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use recadero_core::ids::Partition;
 use recadero_core::store::identity::{Appends, Known, Stamp, UNKNOWN_IDENTITY};
 
-use crate::record::Record as _;
+use crate::encoding::record::Record as _;
 use crate::schema::Expectation;
 
 /// The number of fields `appended.<n>` that a partition can have. Processes that share one only lose [`Appends::own`].

@@ -10,9 +10,9 @@ use super::scripts::{
     EndedJump, IdentityReply, Loss, PartitionKeys, ReadIdentity, Release, Setback, Start, WriteIdentity,
 };
 use crate::RedisStore;
+use crate::connection::reply::corrupt;
 use crate::connection::{Connection, ScriptCall, server_checks};
-use crate::keys::Keys;
-use crate::reply::corrupt;
+use crate::schema::keys::Keys;
 use crate::schema::texts::StampText;
 use crate::scripts::arguments::{Digits, Key};
 

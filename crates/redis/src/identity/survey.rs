@@ -8,12 +8,12 @@ use recadero_core::store::{Result, StoreError};
 use redis::Cmd;
 use serde::Deserialize;
 
+use crate::connection::reply::{array, string};
 use crate::connection::{Connection, Connector, store_error};
 use crate::identity::{self, Identities};
-use crate::keys::Keys;
 use crate::membership::format::StoredFormat;
 use crate::open::Options;
-use crate::reply::{array, string};
+use crate::schema::keys::Keys;
 
 /// The number of workspaces that are worked on at the same time.
 const WORKSPACES_PER_STEP: usize = 64;

@@ -8,13 +8,13 @@ use recadero_core::store::Result;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::ignored_types::{self, IgnoredType};
 
+use crate::connection::reply::{array, string};
 use crate::connection::{Connection, ScriptCall, store_error};
 use crate::ephemeral::scripts::Get;
-use crate::keys::Keys;
 use crate::membership::census;
 use crate::membership::format::PROCESS_TIMEOUT_MS;
-use crate::reply::{array, string};
 use crate::schema::constants::PROCESS_PREFIX;
+use crate::schema::keys::Keys;
 use crate::schema::texts::ProcessText;
 use crate::scripts::arguments::Key;
 use crate::{Options, Survey, ephemeral};

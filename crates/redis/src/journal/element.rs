@@ -6,7 +6,7 @@ use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::Record;
 
 use crate::RedisStore;
-use crate::event::StoredEvent;
+use crate::lanes::event::StoredEvent;
 use crate::maintenance::split_path;
 use crate::schema::constants::{RECEIVED_PREFIX, RECORDS_COPIES_MARK};
 use crate::schema::texts::{DropText, MetadataText, RequeuedText};

@@ -13,7 +13,7 @@ use recadero_core::store::damage::{Omissions, StorePart};
 
 use super::scripts::{NoteLateStart, NotePause};
 use crate::RedisStore;
-use crate::reply::{array_of, number};
+use crate::connection::reply::{array_of, number};
 use crate::scripts::arguments::Key;
 
 /// A time in which the archive was off, in Unix milliseconds.

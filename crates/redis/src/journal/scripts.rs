@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use recadero_core::ids::{LaneId, WorkspaceId};
 
-use crate::generations::OnLanes;
+use crate::lanes::generations::OnLanes;
 use crate::replays::scripts::ReplayUpdate;
 use crate::scripts::arguments::{Digits, Key, arguments};
 use crate::scripts::declare_scripts;

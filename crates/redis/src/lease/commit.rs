@@ -28,15 +28,15 @@ use super::scripts::{Attempted, CommitDeliveries, CommitFailures, CommitSuccesse
 use super::token_bytes;
 use crate::RedisStore;
 use crate::connection::ScriptCall;
-use crate::frame::{Frame, Layout};
-use crate::record::{Record, packed};
-use crate::reply::{bytes, corrupt};
+use crate::connection::reply::{bytes, corrupt};
+use crate::encoding::record::{Record, packed};
 use crate::schema::constants::{DISABLED_EXHAUSTED, KEPT_EXCUSED};
 use crate::schema::{
     AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, EvidenceCode, LeaseReply, OutcomeCode, ScopeCode,
     Step,
 };
 use crate::scripts::Call;
+use crate::scripts::frame::{Frame, Layout};
 
 impl RedisStore {
     /// Commits outcomes of different lanes.

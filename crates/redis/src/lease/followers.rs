@@ -12,12 +12,13 @@ use recadero_core::store::lease::{Commit, Follower, Lease};
 
 use super::attempt_of;
 use super::scripts::{LeaseFollowers, SentBatch};
-use crate::event::StoredEvent;
-use crate::record::Record;
+use crate::RedisStore;
+use crate::encoding::record::Record;
+use crate::lanes::event::StoredEvent;
+use crate::logs::log_row;
 use crate::schema::{BatchArguments, FollowersArguments, VerdictCode};
 use crate::scripts::arguments::Key;
 use crate::scripts::replies::Pairs;
-use crate::{RedisStore, log_row};
 
 impl RedisStore {
     /// The followers end before the first one that cannot be read. Its claim reports the cause.

@@ -14,8 +14,8 @@ use redis::Value;
 
 use super::scripts::NextEventsReply;
 use crate::RedisStore;
-use crate::event::StoredEvent;
-use crate::reply::{bytes, corrupt, small_number};
+use crate::connection::reply::{bytes, corrupt, small_number};
+use crate::lanes::event::StoredEvent;
 use crate::scripts::replies::Pairs;
 
 /// How many events of a lane are read at once, and about how many bytes. The number doubles with each read of a turn.

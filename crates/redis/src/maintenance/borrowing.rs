@@ -19,7 +19,7 @@ use recadero_core::store::{Result, StoreError};
 use super::EndpointPath;
 use super::scripts::{BorrowerReply, Evict, MeasureBorrower};
 use crate::RedisStore;
-use crate::reply::number;
+use crate::connection::reply::number;
 
 /// How long a reading of the memory limit is used. An endpoint that stands at its limit needs one for each append.
 const READING_AGE_MAX: Duration = Duration::from_secs(1);

@@ -11,11 +11,11 @@ use recadero_core::store::{Result, StoreError};
 use redis::Pipeline;
 
 use super::scripts::FootprintReply;
+use crate::connection::reply::bytes;
 use crate::connection::server_checks::{self, ServerInfo};
 use crate::connection::{Connection, store_error};
-use crate::keys::Keys;
-use crate::reply::bytes;
 use crate::schema::constants::MEMORY_REPORT_FIELD;
+use crate::schema::keys::Keys;
 
 /// An appender reads the memory again after this time, or after appending this part of the limit.
 const LIMIT_CHECK_EVERY: Duration = Duration::from_millis(100);

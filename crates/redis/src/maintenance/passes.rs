@@ -14,7 +14,7 @@ use super::scripts::{BeginMaintenance, DueVisits, DueVisitsReply, RoundReply};
 use super::visits::MAINTAIN_STEPS_MAX;
 use super::{EVENTS_PER_STEP, split_path};
 use crate::RedisStore;
-use crate::reply::{array, string};
+use crate::connection::reply::{array, string};
 use crate::scripts::arguments::Key;
 
 /// The number of unfinished operations that one step of maintenance completes.

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use recadero_core::ids::LaneId;
 
 use super::EndpointPath;
-use crate::generations::OnLanes;
+use crate::lanes::generations::OnLanes;
 use crate::scripts::arguments::{Key, arguments};
 use crate::scripts::declare_scripts;
 use crate::scripts::replies::{Caught, replies};

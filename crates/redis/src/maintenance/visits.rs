@@ -18,7 +18,7 @@ use recadero_core::store::{Result, StoreError};
 use super::EndpointPath as Path;
 use super::scripts::{LongestWaits, Maintain, VisitReply};
 use crate::RedisStore;
-use crate::generations::Generations;
+use crate::lanes::generations::Generations;
 use crate::scans::Scan;
 use crate::scripts::replies::Caught;
 

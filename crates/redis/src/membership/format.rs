@@ -26,11 +26,11 @@ use tokio::sync::watch;
 use super::census;
 use super::scripts::{Register, RegistrationReply};
 use crate::RedisStore;
+use crate::connection::reply::{array_of, number, optional_string};
 use crate::connection::{Connection, store_error};
-use crate::keys::Keys;
-use crate::reply::{array_of, number, optional_string};
 use crate::schema::SCHEMA_VERSION;
 use crate::schema::constants::PROCESS_PREFIX;
+use crate::schema::keys::Keys;
 use crate::schema::texts::{ABSENT, ProcessText};
 use crate::scripts::arguments::{Digits, Key};
 

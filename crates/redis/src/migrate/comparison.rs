@@ -9,9 +9,9 @@ use redis::{Pipeline, Value};
 
 use super::Migration;
 use super::format_1::{self, Fields, OldKeys, unreadable};
-use crate::generations::parse_list;
-use crate::record::Record;
-use crate::reply::{array, corrupt, number, string};
+use crate::connection::reply::{array, corrupt, number, string};
+use crate::encoding::record::Record;
+use crate::lanes::generations::parse_list;
 use crate::schema::texts::GenerationListText;
 use crate::schema::{EndpointRecord, LaneRecord};
 

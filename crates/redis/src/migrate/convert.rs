@@ -18,8 +18,8 @@ use super::Migration;
 use super::format_1::{self, Fields, Key, OldKeys};
 use super::keyspace::Scan;
 use super::writer::{Run, Writer};
+use crate::connection::reply::{array, bytes, string};
 use crate::connection::store_error;
-use crate::reply::{array, bytes, string};
 use crate::schema::SEEN_SETS;
 use crate::schema::constants::{SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
 

@@ -28,10 +28,10 @@ use serde::Deserialize;
 
 use super::Migration;
 use super::writer::FENCE;
+use crate::connection::reply::{array, array_of, bytes, string};
 use crate::connection::store_error;
-use crate::keys::Keys;
-use crate::record::{Record, record};
-use crate::reply::{array, array_of, bytes, string};
+use crate::encoding::record::{Record, record};
+use crate::schema::keys::Keys;
 use crate::schema::texts::{ABSENT, MetadataText};
 
 pub(super) const FORMAT: u64 = 1;

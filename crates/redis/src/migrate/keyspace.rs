@@ -10,8 +10,8 @@ use redis::{Pipeline, RedisResult, Value};
 use super::format_1::{Key, OldKeys};
 use super::writer::{Run, Writer};
 use super::{Migration, Progress, Reporter};
+use crate::connection::reply::{array, array_of, bytes, number, string};
 use crate::connection::{Primary, is_command_unavailable, server_checks, store_error};
-use crate::reply::{array, array_of, bytes, number, string};
 
 /// The number of keys that one step looks at.
 const KEYS_PER_STEP: usize = 500;

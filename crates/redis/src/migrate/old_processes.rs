@@ -14,10 +14,10 @@ use redis::Pipeline;
 use tokio::time::Instant;
 
 use super::{Migration, format_1};
+use crate::connection::reply::{array_of, bytes, number};
 use crate::connection::{FORMAT_IN_NAME, is_command_unavailable, store_error};
 use crate::membership::MEMBER_TIMEOUT_MS;
 use crate::membership::format::PROCESS_TIMEOUT_MS;
-use crate::reply::{array_of, bytes, number};
 use crate::schema::SCHEMA_VERSION;
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::ProcessText;

@@ -16,10 +16,11 @@ use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, Result, StoreError};
 use redis::{Pipeline, Value};
 
+use crate::RedisStore;
 use crate::append::id_digest;
+use crate::connection::reply::{array, bytes, corrupt, number, optional_string, string};
+use crate::encoding::stored_config;
 use crate::maintenance::split_path;
-use crate::reply::{array, bytes, corrupt, number, optional_string, string};
-use crate::{RedisStore, stored_config};
 
 /// An endpoint with the time by which it is sorted.
 type Ranked = (u64, (WorkspaceId, EndpointId));

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::query_replies::read_waiting;
 use super::scripts::{LocateEvent, LocatedReply, ReadWaitingAmong, SearchLane, SearchReply};
 use crate::RedisStore;
-use crate::event::contact_text;
+use crate::lanes::event::contact_text;
 use crate::scans::Scan;
 
 /// The number of events that one step of a search examines.

@@ -21,16 +21,17 @@ use recadero_core::store::records::{
 use recadero_core::store::retrying_lane::RetryingLane;
 
 use super::scripts::{AttemptsReply, DroppedReply, EndpointReply, HistoryReply, PlaceReply, RetryReply};
-use crate::event::StoredEvent;
-use crate::log_row::LogRows;
+use crate::connection::reply::corrupt;
+use crate::encoding::record::Record;
+use crate::encoding::stored_config;
+use crate::lanes::event::StoredEvent;
+use crate::logs::log_row::LogRows;
+use crate::logs::packed_summary;
 use crate::queries::unknown_rows::Row;
-use crate::record::Record;
-use crate::reply::corrupt;
 use crate::schema::constants::RESENT_DROP_SUFFIX;
 use crate::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
 use crate::schema::texts::{DropText, DroppedEventText};
 use crate::schema::{EndpointRecord, HealthRecord, HourRecord};
-use crate::{packed_summary, stored_config};
 
 /// Reads the reply of `endpoint` for an endpoint that exists.
 pub(crate) fn read_endpoint(

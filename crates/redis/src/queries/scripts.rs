@@ -2,7 +2,7 @@
 
 use recadero_core::ids::{EventId, LaneId};
 
-use crate::generations::OnLanes;
+use crate::lanes::generations::OnLanes;
 use crate::scripts::arguments::{Digits, arguments};
 use crate::scripts::declare_scripts;
 use crate::scripts::replies::{Pairs, replies};

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::generations::OnLanes;
+use crate::lanes::generations::OnLanes;
 use crate::scripts::arguments::arguments;
 use crate::scripts::declare_scripts;
 use crate::scripts::replies::replies;

@@ -1,7 +1,7 @@
 //! The binary records in the arguments and replies of scripts, for what a call has of each event or lane. They are not stored.
 
 use super::AttemptRecord;
-use crate::record::record;
+use crate::encoding::record::record;
 
 record! {
     /// Where the first keys of a workspace or lane, and of its owners, are among those of a call. Positions begin at 1.

@@ -28,8 +28,8 @@ use super::texts::{
     NumberedRowText, RetentionText, RowText,
 };
 use super::{AttemptRecord, HourRecord, SEEN_SETS};
-use crate::record::{Field, field_size, size};
-use crate::text_record::lua_string;
+use crate::encoding::record::{Field, field_size, size};
+use crate::encoding::text_record::lua_string;
 
 /// The hash of a partition is named by its kind.
 pub const PARTITION_KIND: &str = "partition";

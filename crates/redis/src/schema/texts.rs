@@ -6,7 +6,7 @@
 //! - `push_event`, `append_event`, `log_attempt` and `newest_attempt` complete metadata and rows by concatenation.
 //! - `lanes/generations.lua` lists the fields of generations in order, and `packed_summary.lua` those of rows.
 
-use crate::text_record::{TextFormat, text_record};
+use crate::encoding::text_record::{TextFormat, text_record};
 
 /// The value of a field for which there is nothing to store.
 pub const ABSENT: &str = "-";

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Declarations, inline};
-use crate::record::Record;
+use crate::encoding::record::Record;
 use crate::schema;
 use crate::schema::{ENDPOINT_KEYS, EndpointRecord, LANE_KEYS, LaneRecord, PARTITION_KEYS, WORKSPACE_KEYS};
 

@@ -28,7 +28,7 @@ use std::collections::BTreeSet;
 
 use super::Declarations;
 use super::assembly::ends_name;
-use crate::record::{FieldFormat, constant_name, format_of, has_fixed_size};
+use crate::encoding::record::{FieldFormat, constant_name, format_of, has_fixed_size};
 use crate::schema;
 
 /// Skipping more bytes than this one by one takes longer than reading them as a string.

@@ -5,7 +5,7 @@ use recadero_core::store::Result;
 use redis::Value;
 
 use super::Declarations;
-use crate::reply::{array, bytes, corrupt, number, small_number, string};
+use crate::connection::reply::{array, bytes, corrupt, number, small_number, string};
 
 /// The type of a reply, or of a part of one.
 pub(crate) trait Reply: Sized {
@@ -99,7 +99,7 @@ macro_rules! replies {
 
             impl $crate::scripts::replies::Reply for $name {
                 fn read(value: redis::Value) -> recadero_core::store::Result<Self> {
-                    let mut fields = $crate::reply::array(value)?.into_iter();
+                    let mut fields = $crate::connection::reply::array(value)?.into_iter();
                     Ok(Self { $($field: $crate::scripts::replies::Reply::read(fields.next().unwrap_or_default())?,)+ })
                 }
 
@@ -115,12 +115,12 @@ macro_rules! replies {
 /// Declares an enum that a script returns. The script has a constant for each value, such as `PUT_DONE`.
 macro_rules! reply_enum {
     ($(#[$doc:meta])* enum $type:ident as $name:literal { $($variant:ident = $value:literal),+ }) => {
-        $crate::record::lua_enum! { $(#[$doc])* pub(crate) enum $type as $name { $($variant = $value),+ } }
+        $crate::encoding::record::lua_enum! { $(#[$doc])* pub(crate) enum $type as $name { $($variant = $value),+ } }
 
         impl $crate::scripts::replies::Reply for $type {
             fn read(value: redis::Value) -> recadero_core::store::Result<Self> {
-                let code = u8::try_from($crate::reply::number(value)?).ok();
-                code.and_then(Self::from_code).ok_or_else(|| $crate::reply::corrupt(Self::NAME))
+                let code = u8::try_from($crate::connection::reply::number(value)?).ok();
+                code.and_then(Self::from_code).ok_or_else(|| $crate::connection::reply::corrupt(Self::NAME))
             }
 
             fn declare(declarations: &mut $crate::scripts::Declarations) {

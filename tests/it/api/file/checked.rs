@@ -1,7 +1,7 @@
 //! `recadero endpoints apply` reads files as people write them, and checks all of a file first.
 
 use super::*;
-use crate::input::saved_on_windows;
+use crate::command_line::input::saved_on_windows;
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]

@@ -8,7 +8,7 @@ use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
 
-use super::health::{fail_with, fixture_with_lanes, nth};
+use super::failures::health::{fail_with, fixture_with_lanes, nth};
 use crate::fixtures::workspace_on;
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, StoreFixture, ep, ws};

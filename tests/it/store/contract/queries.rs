@@ -17,7 +17,7 @@ use recadero_core::ids::EndpointId;
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
 
-use super::health::fail_with;
+use super::failures::health::fail_with;
 use crate::store::backends::{Open, START_MS};
 use crate::store::store_fixture::{
     HOUR, LEASE, MINUTE, SECOND, StoreFixture, contact, ep, ev, expect_next, failed, lane, lane_of, ws,

@@ -6,9 +6,9 @@ use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, RedisResult, Value};
 
 use crate::connection::client::Connection;
+use crate::connection::reply::{array, array_of, string};
 use crate::connection::server::Server;
 use crate::connection::slots::Node;
-use crate::reply::{array, array_of, string};
 
 /// What one Sentinel knows.
 pub struct Report {

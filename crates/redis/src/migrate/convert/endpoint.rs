@@ -11,13 +11,13 @@ use redis::Pipeline;
 
 use super::PartitionCopy;
 use super::events::{KnownEvent, Queue};
+use crate::connection::reply::{array, bytes};
+use crate::encoding::record::Record;
+use crate::encoding::stored_config;
 use crate::migrate::format_1::{self, Fields, OldConfig, OldEndpoint, OldGeneration, OldHour, OldLane, unreadable};
-use crate::record::Record;
-use crate::reply::{array, bytes};
 use crate::schema::constants::{self, DROPPED_COUNTER, FAILED_COUNTER, HEALTHY};
 use crate::schema::texts::{GenerationListText, GenerationText};
 use crate::schema::{AttemptRecord, EndpointRecord, HourRecord, LaneRecord};
-use crate::stored_config;
 
 /// The copy of one endpoint, in progress.
 pub(super) struct EndpointCopy<'a> {

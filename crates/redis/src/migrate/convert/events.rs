@@ -8,11 +8,11 @@ use recadero_core::store::Result;
 
 use super::PartitionCopy;
 use super::endpoint::EndpointCopy;
+use crate::connection::reply::{array, bytes};
+use crate::encoding::record::Record;
 use crate::encryption::Owner;
-use crate::event::parse_contact;
+use crate::lanes::event::parse_contact;
 use crate::migrate::format_1::{OldEvent, OldGeneration, split_line, unreadable};
-use crate::record::Record;
-use crate::reply::{array, bytes};
 use crate::schema::DroppedListRecord;
 use crate::schema::texts::{DropText, DroppedEventText, MetadataText, ResentCopyText};
 

@@ -10,9 +10,9 @@ use recadero_core::store::records::AttemptRow;
 
 use super::PartitionCopy;
 use super::endpoint::EndpointCopy;
-use crate::log_row::LogRows;
+use crate::connection::reply::{array, string};
+use crate::logs::log_row::LogRows;
 use crate::migrate::format_1::{ITEMS_PER_READ, OVERLAP_MS, OldRow, unreadable};
-use crate::reply::{array, string};
 
 impl PartitionCopy<'_> {
     /// Rows keep their numbers. `last_row` is that of the newest one.

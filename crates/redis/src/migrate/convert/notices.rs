@@ -7,8 +7,8 @@ use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::store::Result;
 
 use super::PartitionCopy;
+use crate::connection::reply::{array, optional_string};
 use crate::migrate::format_1::{ITEMS_PER_READ, unreadable};
-use crate::reply::{array, optional_string};
 use crate::schema::texts::{EndpointNoticeText, NoticeText, OutboxMemberText};
 
 /// A notice for one channel.

@@ -1,0 +1,42 @@
+//! A summary of the whole store. It shows operators which of a hundred thousand endpoints need attention.
+
+use std::collections::BTreeSet;
+
+use crate::attempts::endpoint_status::EndpointStatus;
+use crate::ids::{EndpointId, WorkspaceId};
+use crate::store::PAGE_ROWS_MAX;
+
+/// The number of suspect lanes that are examined in each partition.
+pub const SUSPECT_LANES_MAX: usize = 256;
+
+/// A summary of the whole store.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Overview {
+    /// The number of events in all lanes.
+    pub backlog_events: u64,
+    /// The number of endpoints by status. A status without endpoints is missing.
+    pub endpoints: Vec<(EndpointStatus, u64)>,
+    /// Disabled endpoints, the most recently disabled first.
+    pub disabled: Vec<(WorkspaceId, EndpointId)>,
+    /// Endpoints with events whose last attempt failed, those with the next retry first.
+    pub suspect: Vec<(WorkspaceId, EndpointId)>,
+    /// Endpoints with the most events in their lanes first, as of their last maintenance.
+    pub largest: Vec<(WorkspaceId, EndpointId)>,
+    /// Endpoints with events in their lanes, those with the oldest event first, as of their last maintenance.
+    pub oldest: Vec<(WorkspaceId, EndpointId)>,
+    /// Whether a partition was [passed over](crate::store::damage).
+    pub is_incomplete: bool,
+}
+
+impl Overview {
+    /// Sorts endpoints by their ranks and returns the first `limit`, each only once.
+    pub fn first<P: Ord>(
+        mut ranked: Vec<(P, (WorkspaceId, EndpointId))>,
+        limit: usize,
+    ) -> Vec<(WorkspaceId, EndpointId)> {
+        ranked.sort();
+        let mut seen = BTreeSet::new();
+        let endpoints = ranked.into_iter().map(|(_, endpoint)| endpoint);
+        endpoints.filter(|endpoint| seen.insert(endpoint.clone())).take(limit.min(PAGE_ROWS_MAX)).collect()
+    }
+}

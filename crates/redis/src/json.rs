@@ -1,5 +1,0 @@
-//! Records that are stored as JSON.
-
-pub(super) fn to_json(record: &impl serde::Serialize) -> Vec<u8> {
-    serde_json::to_vec(record).expect("a record can always be serialized")
-}

@@ -1,0 +1,12 @@
+//! The settings of an endpoint: how they are checked, changed and shown.
+
+mod batches;
+mod chat;
+mod client_certificates;
+mod conditions;
+mod editing;
+mod pace;
+mod receiver_auth;
+mod success;
+mod timeouts;
+mod url_verification;

@@ -1,0 +1,8 @@
+//! Security and privacy: who may do what and how often, the audit log, and erasure.
+
+mod access;
+mod audit;
+mod client_limits;
+mod erasure;
+mod staff;
+mod tokens;

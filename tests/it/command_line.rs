@@ -1,0 +1,9 @@
+//! The commands, and what people give them.
+
+mod bench;
+mod commands;
+mod daily_work;
+pub mod dev;
+pub mod doctor;
+pub mod input;
+mod listen;

@@ -1,0 +1,7 @@
+//! What the settings of an endpoint do to its deliveries.
+
+mod batches;
+mod chat;
+mod conditions;
+mod subscriptions;
+mod timeouts;

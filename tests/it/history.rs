@@ -1,0 +1,4 @@
+//! Keeping events, and sending them again.
+
+mod archive;
+mod replays;

@@ -1,0 +1,9 @@
+//! A running installation: what operators see of it, and how it copes with damage, clocks and formats.
+
+mod clock_steps;
+pub mod damage;
+pub mod formats;
+mod observability;
+mod readiness;
+pub mod roles;
+mod traces;

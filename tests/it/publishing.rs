@@ -1,0 +1,9 @@
+//! From a publisher to the lanes: queues, sources, event types and rejected messages.
+
+mod alarms;
+mod consume;
+pub mod event_catalogue;
+mod foreign;
+mod intake_stopped;
+mod rejects;
+mod sources;

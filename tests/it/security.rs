@@ -1,0 +1,9 @@
+//! Security and privacy: forbidden addresses, encryption, erasure, and the isolation of workspaces.
+
+mod attack_fixture;
+mod encryption;
+mod erasure;
+mod fairness;
+mod public_port;
+mod ssrf;
+mod tenant_attacks;
