@@ -288,7 +288,7 @@ impl Page {
         Ok(Self { records, next_cursor: rest.value("next_cursor").as_str().map(str::to_owned), rest })
     }
 
-    /// Whether the API has passed over something that it cannot read.
+    /// Whether the API has skipped something that it cannot read.
     pub fn is_incomplete(&self) -> bool {
         self.rest.value("incomplete") == true
     }

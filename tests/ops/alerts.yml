@@ -240,7 +240,7 @@ cases:
     set: {'recadero_store_memory_bytes{S,instance="a",kind="used"}': 400+2x120}
     at: 1h50m
     fires: [RecaderoStoreFullSoon]
-  - name: only history grows, which gives way
+  - name: only history grows, which is evicted
     set:
       'recadero_store_memory_bytes{S,instance="a",kind="used"}': 400+2x120
       'recadero_store_memory_full_in_seconds{S,instance="a"}': 2592000x120
@@ -476,7 +476,7 @@ cases:
     at: 40m
     fires: []
 
-  - name: maintenance passes over a damaged endpoint
+  - name: maintenance skips a damaged endpoint
     set: {'recadero_store_passed_over_total{S,instance="a",reason="damaged"}': 0x20 1x60}
     at: 40m
     fires: [RecaderoStoreDamaged]

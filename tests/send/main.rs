@@ -9,12 +9,12 @@ mod addresses;
 #[path = "../it/rig/ca.rs"]
 mod ca;
 mod client_certificates;
-mod controls;
 mod excerpts;
 mod frames;
 mod hostile;
 mod kept_connections;
 mod names;
+mod probes;
 mod protocols;
 mod receiver_fixture;
 mod repeats;

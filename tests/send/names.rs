@@ -191,7 +191,7 @@ async fn name_servers_that_answer_nothing_postpone_the_attempt_whatever_its_time
 }
 
 #[tokio::test]
-async fn a_name_without_a_response_fails_with_timeout_if_the_control_query_gets_any_answer() {
+async fn a_name_without_a_response_fails_with_timeout_if_the_probe_query_gets_any_answer() {
     let names = NameServer::start_with(|name, _| match name {
         "a.example" => Reply::Nothing,
         _ => Reply::Code(ResponseCode::Refused),

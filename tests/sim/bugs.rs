@@ -128,7 +128,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::RetryDelayFromStart,
         file: "crates/delivery/src/worker.rs",
-        correct: "ended_at: «clock.monotonic().saturating_sub(control_time)»",
+        correct: "ended_at: «clock.monotonic().saturating_sub(probe_time)»",
         wrong: "now",
     },
     Patch {

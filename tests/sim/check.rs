@@ -128,7 +128,7 @@ pub enum Invariant {
     Handover,
     /// There is one notice for each disabling, enabling and drop.
     Notices,
-    /// History gives way first. Events are evicted only if the store would be under pressure
+    /// History is evicted first. Events are evicted only if the store would be under pressure
     /// without history: from inactive endpoints, or from those that are behind when the intake is about to stop for
     /// others. In the end, history leaves room for the intake.
     Memory,

@@ -1,4 +1,4 @@
-//! The way from the processes to the receivers' hosts, which attempts and controls take alike.
+//! The way from the processes to the receivers' hosts, which attempts and probes take alike.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

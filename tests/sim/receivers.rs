@@ -151,7 +151,7 @@ const POSTPONES_EVERY: usize = 7;
 /// How long a postponed event waits for the resource before it returns to its lane.
 const POSTPONED_AFTER: Duration = Duration::from_millis(700);
 
-const CONTROL_TIME_MAX: Duration = Duration::from_secs(2);
+const PROBE_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// The HTTP client of one process.
 pub struct Client {
@@ -244,10 +244,10 @@ impl Sender for Client {
         Ok(attempted)
     }
 
-    async fn control(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
+    async fn probe(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
         self.process.step().await;
         let host = witness.origin.url().host_str()?;
-        Some((self.receivers.network.go(&self.process.name, host, stage, CONTROL_TIME_MAX).await, String::new()))
+        Some((self.receivers.network.go(&self.process.name, host, stage, PROBE_TIME_MAX).await, String::new()))
     }
 
     fn with_certificate(self: Arc<Self>, _: &ClientCertificate) -> Result<Arc<dyn Sender>, CertificateProblem> {

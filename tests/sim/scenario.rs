@@ -271,7 +271,7 @@ pub enum Action {
         by_ms: i64,
         for_ms: Option<u64>,
     },
-    /// Attempts and controls fail before their request.
+    /// Attempts and probes fail before their request.
     Cut {
         ways: Ways,
         fault: Fault,

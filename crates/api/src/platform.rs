@@ -1,4 +1,4 @@
-//! The queries of administrators, which cover all workspaces. They pass over the parts of the store that fail, and add
+//! The queries of administrators, which cover all workspaces. They skip the parts of the store that fail, and add
 //! these to the caller's [`Omissions`].
 
 use std::collections::BTreeSet;
@@ -16,7 +16,7 @@ use recadero_core::store::seek::Seek;
 use crate::{Problem, Service};
 
 impl Service {
-    /// Begins a query that passes over the parts that fail.
+    /// Begins a query that skips the parts that fail.
     pub fn omissions(&self) -> Omissions {
         Omissions::new(&self.telemetry, "search")
     }

@@ -1,6 +1,6 @@
 //! The files that cannot be decoded, because they are damaged or need a key that this process lacks.
 //!
-//! Readers pass over them and say so. Merges leave them where they are, so that an operator can put a copy in their place.
+//! Readers skip them and say so. Merges leave them where they are, so that an operator can put a copy in their place.
 //!
 //! If a damaged file may hold erasures of a workspace, that workspace's earlier records are hidden. Deleting the file
 //! exposes nothing if its name lacks the flag `n`, or if the other file of its `.rca` and `.rcn` pair is intact.
@@ -54,11 +54,11 @@ impl DamagedFiles {
     }
 }
 
-/// The periods of which a read has passed over records. Clones share them.
+/// The periods of which a read has skipped records. Clones share them.
 #[derive(Clone, Default)]
-pub struct PassedOver(Arc<Mutex<Vec<Gap>>>);
+pub struct SkippedPeriods(Arc<Mutex<Vec<Gap>>>);
 
-impl PassedOver {
+impl SkippedPeriods {
     pub fn add(&self, since_ms: u64, until_ms: u64) {
         let gap = Gap { since_ms, until_ms, records: 0 };
         let mut gaps = lock(&self.0);

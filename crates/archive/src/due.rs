@@ -107,7 +107,7 @@ mod tests {
             gap_of: None,
             earlier_gap: None,
             position: 0,
-            set_back_ms: 0,
+            writes_lost_ms: 0,
             trims: 0,
             cleaned_ms: 0,
             expired_ms: 0,

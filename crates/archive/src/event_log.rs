@@ -64,12 +64,12 @@ impl Archive {
         let status = &view.status;
         if status.filed.is_none()
             || position < status.filed_position()
-            || position / POSITIONS_PER_MS < status.set_back_ms
+            || position / POSITIONS_PER_MS < status.writes_lost_ms
         {
             return Ok(None);
         }
         if let Some(gap) = status.last_gap_for(workspace) {
-            view.passed_over.add(gap.since_ms, gap.until_ms);
+            view.skipped_periods.add(gap.since_ms, gap.until_ms);
         }
         ascending(view, query).await.map(Some)
     }

@@ -11,7 +11,7 @@ use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
 
 use crate::Archive;
-use crate::damage::PassedOver;
+use crate::damage::SkippedPeriods;
 use crate::entries::{Key, Kind, position_of, workspace_of};
 use crate::error::{Error, Result};
 use crate::files::{File, last_position, overlapping};
@@ -70,7 +70,7 @@ struct Progress {
     /// Of the entries up to each of these positions, those up to the key.
     interrupted: Vec<(u64, Bytes)>,
     privacies: Privacies,
-    passed_over: PassedOver,
+    skipped_periods: SkippedPeriods,
     /// Why records were left out, unless a file is damaged.
     loss: Option<Error>,
 }
@@ -104,9 +104,9 @@ impl Archive {
                     result => break result?,
                 }
             };
-            is_incomplete |= progress.passed_over.has_any();
+            is_incomplete |= progress.skipped_periods.has_any();
             loss = loss.or(progress.loss);
-            for gap in gaps.into_iter().chain(progress.passed_over.gaps()) {
+            for gap in gaps.into_iter().chain(progress.skipped_periods.gaps()) {
                 sink(Exported::Gap { partition, gap })?;
             }
             sink(Exported::PartitionDone { waiting_since_ms: status.oldest_ms })?;
@@ -158,13 +158,13 @@ impl Archive {
         last_key: &mut Bytes,
         sink: &mut Sink<'_>,
     ) -> Result<()> {
-        let mut entries = Scan::open(self, files.to_vec(), bounds.clone(), Some(&progress.passed_over)).await?;
+        let mut entries = Scan::open(self, files.to_vec(), bounds.clone(), Some(&progress.skipped_periods)).await?;
         while let Some(entry) = entries.next().await? {
             let key = entry.key.clone();
             if matches!(Kind::of(&key), Kind::Event | Kind::Attempt | Kind::End) && !progress.has_written(&key) {
                 let (privacy, hidden_until_ms) = progress.privacies.of(self, &key).await?;
                 if entry.at_ms <= *hidden_until_ms {
-                    progress.passed_over.add(bounds.period.start, *hidden_until_ms);
+                    progress.skipped_periods.add(bounds.period.start, *hidden_until_ms);
                     let workspace = workspace_of(&key).to_owned();
                     progress.loss = Some(Error::LostErasure { workspace, at_ms: *hidden_until_ms });
                 } else if let Some(entry) = privacy.apply(entry)?

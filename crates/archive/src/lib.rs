@@ -15,7 +15,7 @@
 //! - Files follow each other without a hole, so a reader knows when one is missing (`coverage`).
 //! - Every reader applies the `privacy` of a workspace, whether or not the files have been cleaned yet.
 //! - Nothing is read, written or deleted unless the archive has the `identity` that the store remembers.
-//! - Readers and merges pass over a file with `damage`. Erasures are `notes`, which are stored twice.
+//! - Readers and merges skip a file with `damage`. Erasures are `notes`, which are stored twice.
 //!
 //! `docs/design.md#archive` has the reasons.
 

@@ -37,7 +37,7 @@ impl Known {
     fn is_current(&self, status: &JournalStatus, now: Duration) -> bool {
         self.status.trims == status.trims
             && self.status.position == status.position
-            && self.status.set_back_ms == status.set_back_ms
+            && self.status.writes_lost_ms == status.writes_lost_ms
             && self.status.expired_ms == status.expired_ms
             && now < self.listed_at + LISTING_KEPT
     }

@@ -95,7 +95,7 @@ impl Archive {
         since_ms: u64,
     ) -> Result<(Privacy, Vec<Gap>)> {
         let is_current =
-            |it: &&Known| it.began_ms > status.set_back_ms && status.now_ms.abs_diff(it.began_ms) < KNOWN_FOR_MS;
+            |it: &&Known| it.began_ms > status.writes_lost_ms && status.now_ms.abs_diff(it.began_ms) < KNOWN_FOR_MS;
         let known = lock(&self.known_erasures.0).get(workspace).filter(is_current).cloned();
         let mut known = known.unwrap_or(Known { began_ms: status.now_ms, ..Known::default() });
         let mut unreadable = Vec::from_iter(coverage.lost_notes.iter().map(|hole| hole.period));

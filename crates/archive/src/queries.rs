@@ -202,7 +202,7 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     if found.event.is_none() && view.awaits_records_since(found.received_ms) {
         return Err(view.may_have_event());
     }
-    found.is_incomplete = view.passed_over.has_any_since(found.received_ms);
+    found.is_incomplete = view.skipped_periods.has_any_since(found.received_ms);
     Ok(found)
 }
 
@@ -236,5 +236,5 @@ async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize
         let decided = per_number(earlier.into_iter().chain([record]).collect());
         events.extend(decided.into_iter().filter(|event| event.state != EventState::Waiting));
     }
-    Ok((events, view.passed_over.has_any()))
+    Ok((events, view.skipped_periods.has_any()))
 }

@@ -202,7 +202,7 @@ impl Archive {
         };
         let resent = replay.resent + events.len() as u64;
         let period = replay.filter.period();
-        let mut gaps = [replay.gaps.clone(), view.passed_over.gaps()].concat();
+        let mut gaps = [replay.gaps.clone(), view.skipped_periods.gaps()].concat();
         if !has_more {
             gaps.extend(view.gaps(&period).await?);
         }

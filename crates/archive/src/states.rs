@@ -136,7 +136,7 @@ impl<'q> Trail<'q> {
 /// What became of these events, in their order.
 pub async fn states(view: &View<'_>, queued: &[Queued]) -> Result<Vec<Delivery>> {
     let trails = trails(view, queued).await?;
-    let gaps = view.passed_over.gaps().into_iter().chain(view.status.last_gap_for(view.workspace));
+    let gaps = view.skipped_periods.gaps().into_iter().chain(view.status.last_gap_for(view.workspace));
     // The archive may have been off before it last began.
     let off_until_ms = view.archive.journal()?.archive_since_ms().and_then(|since_ms| since_ms.checked_sub(1));
     let missing_until_ms = gaps.map(|gap| gap.until_ms).max().max(off_until_ms);

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Numbers are big-endian. An entry of an index block has the last key and the newest time of a block, and the pointer to
-//! it. A reader thus passes over blocks by key and by time, and holds one block per level, however large the file is.
+//! it. A reader thus skips blocks by key and by time, and holds one block per level, however large the file is.
 
 mod cache;
 mod read;

@@ -23,7 +23,7 @@ pub use self::lookups::{Lookup, in_batches};
 pub use self::walk::{EXAMINED_EVENTS_MAX, Walk, Wanted};
 use crate::Archive;
 use crate::coverage::{Coverage, is_erasure_needed};
-use crate::damage::PassedOver;
+use crate::damage::SkippedPeriods;
 use crate::entries::{Key, position_of, workspace_of};
 use crate::error::{Error, Result};
 use crate::files::{File, overlapping};
@@ -46,7 +46,7 @@ pub struct View<'a> {
     pub erased_ms: u64,
     /// Erasures up to this time may be in a damaged or missing file, so entries up to then are not shown. 0 if there is none.
     pub hidden_until_ms: u64,
-    pub passed_over: PassedOver,
+    pub skipped_periods: SkippedPeriods,
     pub files: Arc<[File]>,
     pub coverage: Coverage,
     /// Empty unless the view is for a request.
@@ -110,7 +110,7 @@ impl Archive {
         let files = listing.files;
         let (privacy, unreadable) = self.erasures(workspace, waiting, (&status, &files, &coverage), since_ms).await?;
         // The store knows when the workspace has last erased, unless it has lost that, or never wrote these files.
-        let latest_ms = if status.trims == 0 { u64::MAX } else { erased_ms.max(status.set_back_ms) };
+        let latest_ms = if status.trims == 0 { u64::MAX } else { erased_ms.max(status.writes_lost_ms) };
         let may_have_erasures = |period: &&Gap| period.since_ms <= latest_ms;
         let mut hidden_until_ms =
             unreadable.iter().filter(may_have_erasures).map(|period| period.until_ms).max().unwrap_or(0);
@@ -121,7 +121,7 @@ impl Archive {
             self.report(ArchiveWork::Read, &Error::LostErasure { workspace: workspace.to_string(), at_ms: erased_ms });
         }
         let privacy = privacy.under(retention, self.now_ms(&status));
-        let passed_over = PassedOver::default();
+        let skipped_periods = SkippedPeriods::default();
         Ok(View {
             archive: self,
             workspace,
@@ -129,7 +129,7 @@ impl Archive {
             privacy,
             erased_ms,
             hidden_until_ms,
-            passed_over,
+            skipped_periods,
             files,
             coverage,
             tail,
@@ -164,7 +164,7 @@ impl Archive {
             status,
             erased_ms,
             hidden_until_ms: 0,
-            passed_over: PassedOver::default(),
+            skipped_periods: SkippedPeriods::default(),
             files: Arc::default(),
             tail,
             began_at,
@@ -205,7 +205,8 @@ impl<'a> View<'a> {
         keys: Range<Bytes>,
         period: Range<u64>,
     ) -> Result<Scan<'a>> {
-        Scan::open_towards(direction, self.archive, files, self.visible(keys, period), Some(&self.passed_over)).await
+        Scan::open_towards(direction, self.archive, files, self.visible(keys, period), Some(&self.skipped_periods))
+            .await
     }
 
     /// The time of the oldest entry that has not expired.
@@ -223,10 +224,10 @@ impl<'a> View<'a> {
             unread.push(Gap { since_ms, until_ms: self.status.now_ms.max(since_ms), records: 0 });
         }
         for gap in unread.iter().filter(|gap| gap.touches(&(since_ms..period.end))) {
-            self.passed_over.add(gap.since_ms, gap.until_ms);
+            self.skipped_periods.add(gap.since_ms, gap.until_ms);
         }
         if since_ms <= self.hidden_until_ms {
-            self.passed_over.add(since_ms, self.hidden_until_ms);
+            self.skipped_periods.add(since_ms, self.hidden_until_ms);
         }
         Bounds { keys, period: since_ms.max(self.hidden_until_ms + 1)..period.end }
     }
@@ -235,10 +236,10 @@ impl<'a> View<'a> {
     pub fn awaits_records_since(&self, at_ms: u64) -> bool {
         let is_accepted =
             |gap: &Gap| self.coverage.lost_records.iter().any(|hole| hole.is_accepted && hole.period == *gap);
-        self.passed_over.gaps().iter().any(|gap| gap.until_ms >= at_ms && !is_accepted(gap))
+        self.skipped_periods.gaps().iter().any(|gap| gap.until_ms >= at_ms && !is_accepted(gap))
     }
 
-    /// The error for an event that was not found while something was passed over.
+    /// The error for an event that was not found while something was skipped.
     pub fn may_have_event(&self) -> Error {
         let part = if self.tail.is_cut_short() {
             "too many records wait for the archive, and the newest"
@@ -265,7 +266,7 @@ impl<'a> View<'a> {
         let Some(largest) = touching.max_by_key(|file| file.size) else { return Ok(0) };
         match table::estimate(self.archive, largest.clone(), bounds).await {
             Err(Error::Unreadable { .. }) => {
-                self.passed_over.add(largest.label.oldest_ms, largest.label.newest_ms);
+                self.skipped_periods.add(largest.label.oldest_ms, largest.label.newest_ms);
                 Ok(0)
             }
             result => result,
@@ -278,7 +279,7 @@ impl<'a> View<'a> {
         if !period.is_empty() {
             gaps =
                 self.archive.missing((&self.status, &self.files, &self.coverage), period, Some(self.workspace)).await?;
-            gaps.extend(self.passed_over.gaps());
+            gaps.extend(self.skipped_periods.gaps());
         }
         Ok(joined(gaps, period))
     }
@@ -286,10 +287,10 @@ impl<'a> View<'a> {
     /// The gaps that a read of a whole period would report, as far as this process knows without reading it.
     pub async fn expected_gaps(&self, period: &Range<u64>) -> Result<Vec<Gap>> {
         for File { label, .. } in self.files.iter().filter(|file| self.archive.damaged.error_of(&file.path).is_some()) {
-            self.passed_over.add(label.oldest_ms, label.newest_ms);
+            self.skipped_periods.add(label.oldest_ms, label.newest_ms);
         }
         if self.hidden_until_ms >= self.kept_since_ms() {
-            self.passed_over.add(self.kept_since_ms(), self.hidden_until_ms);
+            self.skipped_periods.add(self.kept_since_ms(), self.hidden_until_ms);
         }
         self.gaps(period).await
     }

@@ -11,7 +11,7 @@ use recadero_core::memory_pressure::borrowing::without_loans;
 use recadero_core::memory_pressure::usage_permille;
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::format::FORMAT_EVENT_LOG;
-use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
+use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, evict_records};
 
 pub(crate) use self::statuses::Statuses;
 use crate::due::{WriteRule, can_wait_for_others};
@@ -53,7 +53,7 @@ impl Archive {
                     let lag = Duration::from_millis(lag_ms);
                     self.parts.telemetry.emit(&TelemetryEvent::ArchiveBacklog { bytes, bytes_max, lag });
                 }
-                give_way(store, &journals, bytes.saturating_sub(bytes_max), &self.parts.telemetry).await;
+                evict_records(store, &journals, bytes.saturating_sub(bytes_max), &self.parts.telemetry).await;
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
@@ -206,7 +206,7 @@ impl Archive {
     async fn start_of_segment(&self, partition: Partition, first: u64) -> Result<u64> {
         let status = self.status(partition).await?;
         let mut previous = status.filed_position();
-        if status.set_back_ms > previous / POSITIONS_PER_MS {
+        if status.writes_lost_ms > previous / POSITIONS_PER_MS {
             // The archive can have files that the store has forgotten.
             let mut files = self.list(partition).await?;
             files.retain(|file| *file.label.positions.start() < first);

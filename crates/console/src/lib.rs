@@ -29,14 +29,14 @@ use recadero_texts as texts;
 
 mod access;
 mod events;
-mod frame;
+mod layout;
 mod platform;
 mod setup;
 mod webhooks;
 mod widgets;
 mod workspace;
 
-pub use self::frame::middleware::receive;
+pub use self::layout::middleware::receive;
 
 /// The console's path, below the path of `RECADERO_PUBLIC_URL`.
 const CONSOLE_PATH: &str = "/console";
@@ -44,7 +44,7 @@ const CONSOLE_PATH: &str = "/console";
 /// All pages.
 pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
     let signed_in = Router::new()
-        .merge(frame::home::routes())
+        .merge(layout::home::routes())
         .merge(webhooks::endpoints::routes())
         .merge(setup::endpoint_form::routes())
         .merge(setup::accept_status::routes())
@@ -78,12 +78,12 @@ pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
         .route("/console/{*path}", any(not_found))
         .route_layer(from_fn_with_state(Arc::clone(service), access::gate::admit));
     signed_in
-        .merge(frame::home::root())
+        .merge(layout::home::root())
         .merge(access::sign_in::routes(service))
-        .merge(frame::language::routes())
+        .merge(layout::language::routes())
         .merge(setup::help::routes())
         .merge(access::view_as_customer::routes())
-        .merge(frame::assets::routes())
+        .merge(layout::assets::routes())
 }
 
 async fn not_found() -> Problem {
@@ -91,5 +91,5 @@ async fn not_found() -> Problem {
 }
 
 fn page_not_found() -> Problem {
-    frame::problem::new(Code::NotFound, ProblemReason::PageNotFound)
+    layout::problem::new(Code::NotFound, ProblemReason::PageNotFound)
 }

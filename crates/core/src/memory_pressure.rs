@@ -1,4 +1,4 @@
-//! What gives way when the store is short of memory.
+//! What is evicted when the store is short of memory.
 //!
 //! Limits apply to single endpoints, so many endpoints can still fill Redis and stop the intake for everyone. Each node
 //! therefore gives up, in this order:

@@ -100,7 +100,7 @@ pub trait Sender: Send + Sync {
         self.send(request).await
     }
 
-    /// Like [`Self::send_under`], for a caller that makes controls: a 407 of the egress proxy is returned as a failure.
+    /// Like [`Self::send_under`], for a caller that makes probes: a 407 of the egress proxy is returned as a failure.
     #[doc(hidden)]
     async fn send_unjudged(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
         self.send_under(request, success).await
@@ -109,11 +109,11 @@ pub trait Sender: Send + Sync {
     /// Takes the way to a host up to a stage, without a request and without this process's caches for that stage. Also
     /// returns the fault in words. `None` if the host shows nothing about the stage.
     #[doc(hidden)]
-    async fn control(&self, _witness: &Witness, _stage: Stage) -> Option<(Reach, String)> {
+    async fn probe(&self, _witness: &Witness, _stage: Stage) -> Option<(Reach, String)> {
         None
     }
 
-    /// What decides whose failures are, if this sender makes controls. The roles of a process share it.
+    /// What decides whose failures are, if this sender makes probes. The roles of a process share it.
     #[doc(hidden)]
     fn judge(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         None

@@ -45,7 +45,7 @@ pub struct PollResult {
     pub truncated: Vec<(Partition, Pool)>,
     /// Whether all partitions were asked, and the store has answered.
     pub covers_store: bool,
-    /// The partitions that were passed over, because they are damaged or their node is down.
+    /// The partitions that were skipped, because they are damaged or their node is down.
     pub failed: BTreeSet<Partition>,
 }
 

@@ -12,7 +12,7 @@
 //! - Notices to URLs are retried after 5 s. That wait does not count towards the day after which they are given up.
 //! - Test events and challenges get 503 `overloaded`. A new endpoint that needs a challenge is created unverified.
 //!
-//! A URL that the options forbid fails with `blocked`, and is never postponed. In DNS logs, controls appear as queries
+//! A URL that the options forbid fails with `blocked`, and is never postponed. In DNS logs, probes appear as queries
 //! for an unassigned record type or a random subdomain, which no cache can answer.
 
 mod judge;
@@ -38,7 +38,7 @@ use recadero_core::webhook::{Request, Sender};
 
 pub(crate) use self::judge::Judge;
 
-/// Gives a sender a judge, unless it has one or the policy has no controls.
+/// Gives a sender a judge, unless it has one or the policy has no probes.
 pub fn judged(sender: Arc<dyn Sender>, store: Arc<dyn Store>, clock: Clock, policy: &Policy) -> Arc<dyn Sender> {
     if !policy.egress_controls || sender.judge().is_some() {
         return sender;
@@ -86,7 +86,7 @@ impl Sender for JudgedSender {
         if Box::pin(self.judge.is_ours(&host, fault, attempted.detail(), began_at)).await {
             return Err(Postponed(fault.stage.shortage()));
         }
-        attempted.transport.control_time += clock.monotonic().saturating_sub(ended_at);
+        attempted.transport.probe_time += clock.monotonic().saturating_sub(ended_at);
         Ok(attempted)
     }
 

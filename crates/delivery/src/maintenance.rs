@@ -8,7 +8,7 @@
 //! - **Memory.** The sweep also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
 //!   between the rounds. The sweep hurries when memory gets short, and more so while more has to be freed than is known.
 //!
-//! What fails is [passed over](recadero_core::store::damage), and the next pass tries it again.
+//! What fails is [skipped](recadero_core::store::damage), and the next pass tries it again.
 //!
 //! # Why there is a schedule
 //!
@@ -346,7 +346,7 @@ impl Maintenance {
         let counts: PartitionStats = stats.into_iter().map(|(_, stats)| stats).sum();
         self.sweep_rest.record_counts(&counts, self.components.clock.monotonic());
         let PartitionStats { backlog_events, held_events, suppressed_notices, endpoints } = counts;
-        // The sum rises when a partition that was passed over returns.
+        // The sum rises when a partition that was skipped returns.
         let previous = self.suppressed_notices.take();
         if !omissions.is_incomplete() {
             self.suppressed_notices = Some(suppressed_notices);

@@ -4,7 +4,7 @@
 //! Maintenance finds the endpoints that have something to give up. What it has found in each partition is reported
 //! through the store, because the other partitions of a node may belong to other deliverers.
 //!
-//! An endpoint, partition or node whose call fails is reported and passed over.
+//! An endpoint, partition or node whose call fails is reported and skipped.
 
 mod cutter;
 mod delays;
@@ -31,7 +31,7 @@ use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::StorePart;
 use recadero_core::store::dropped_events::DroppedEvents;
-use recadero_core::store::journal::give_way;
+use recadero_core::store::journal::evict_records;
 use recadero_core::store::maintenance::{Evicted, MaintenanceStep};
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
@@ -356,7 +356,7 @@ impl Memory {
         let partitions: Vec<_> = node.partitions.iter().map(|(partition, _)| *partition).collect();
         let journals = store.journal_status(&partitions).await.into_iter().flatten();
         let late: Vec<_> = journals.filter(|journal| journal.lag_ms() >= lag_ms).collect();
-        give_way(store, &late, bytes, &self.components.telemetry).await
+        evict_records(store, &late, bytes, &self.components.telemetry).await
     }
 
     /// Warns the owner of a workspace of its endpoints that are behind, if its partition belongs to this process.

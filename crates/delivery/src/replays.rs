@@ -21,7 +21,7 @@ use crate::scheduler::Waker;
 /// How many events of a replay are examined in a round.
 const EVENTS_PER_ROUND: usize = 200;
 
-/// Continues all replays of these partitions, and passes over those that fail.
+/// Continues all replays of these partitions, and skips those that fail.
 pub async fn advance(
     components: &Components,
     waker: &Waker,

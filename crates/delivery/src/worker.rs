@@ -62,7 +62,7 @@ pub struct WorkerContext {
     pub batches: BatchBudget,
     pub large_events: LargeEvents,
     pub delays: Arc<Delays>,
-    /// `None` if the process makes no controls.
+    /// `None` if the process makes no probes.
     pub judge: Option<Arc<Judge>>,
     pub postponed: PostponedLanes,
 }
@@ -199,7 +199,7 @@ async fn attempt(
             judge.record_answer(lease, &attempted);
         }
     }
-    let control_time = attempted.transport.control_time;
+    let probe_time = attempted.transport.probe_time;
     let success = lease.config.success_under(&context.policy);
     let outcome = attempted.result.outcome(success);
     slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
@@ -210,8 +210,8 @@ async fn attempt(
         attempted: Some(attempted),
         batch,
         signed_at,
-        ended_at: clock.monotonic().saturating_sub(control_time),
-        ended_at_unix: clock.unix().saturating_sub(control_time),
+        ended_at: clock.monotonic().saturating_sub(probe_time),
+        ended_at_unix: clock.unix().saturating_sub(probe_time),
     })
 }
 

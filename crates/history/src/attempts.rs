@@ -75,7 +75,7 @@ impl<'q> Source<Attempts<'q>> for Stored<'_> {
         let Attempts { endpoint, filter, before, limit } = *question;
         let log = self.0.recent_attempts(&endpoint.id, filter, before, limit + 1).await?;
         let is_whole = question.is_unbroken(&log.rows) && log.rows.iter().all(|attempt| !attempt.row.is_summary());
-        if filter.matches_all() && is_whole && self.set_back_ms().await.is_none() {
+        if filter.matches_all() && is_whole && self.writes_lost_ms().await.is_none() {
             return Ok(Answer { rows: log.rows, covers_alone: true, ..Answer::default() });
         }
         let mut missing = self.missing_until(log.missing.until_ms()).await;

@@ -111,7 +111,7 @@ impl Reader<'_> {
         let mut answer = self.ask(&Event { endpoint, id, located: &located }).await?;
         let mut records = Records { located, ..answer.rows.pop().unwrap_or_default() };
         // After lost writes, later attempts can have lower numbers than those that only the archive has.
-        if Stored(self).set_back_ms().await.is_some() {
+        if Stored(self).writes_lost_ms().await.is_some() {
             records.attempts.sort_by_key(|attempt| Reverse(attempt.at_ms));
         }
         self.complete(endpoint, id, &mut records).await?;

@@ -33,7 +33,7 @@ pub struct Extent {
     pub now_ms: u64,
     pub(crate) has_payloads: bool,
     /// When the store has last lost writes that the archive can still have.
-    set_back_ms: Option<u64>,
+    writes_lost_ms: Option<u64>,
 }
 
 impl Extent {
@@ -53,7 +53,7 @@ impl Extent {
             kept_for,
             now_ms: status.now_ms,
             has_payloads: !retention.deletes_payloads,
-            set_back_ms: (status.set_back_ms > retained_ms).then_some(status.set_back_ms),
+            writes_lost_ms: (status.writes_lost_ms > retained_ms).then_some(status.writes_lost_ms),
         };
         Ok(extent.with_gap(status.last_gap_for(id)))
     }
@@ -87,7 +87,7 @@ impl Reader<'_> {
         }
         let created_ms = start_of_log_ms(endpoint);
         let is_young = created_ms + millis(self.parts.policy.limits.log_age) > self.parts.now_ms;
-        let never_had_rows = log == LogReach::default() && is_young && extent.set_back_ms.is_none();
+        let never_had_rows = log == LogReach::default() && is_young && extent.writes_lost_ms.is_none();
         if !never_had_rows {
             archived.add(0..extent.complete_since_ms().max(created_ms), Cause::NotKept);
             let stored = Missing::of(log.complete_since_ms.map_or(ALL_TIME, |since_ms| 0..since_ms), Cause::NotKept);
@@ -100,13 +100,13 @@ impl Reader<'_> {
 
 impl Stored<'_> {
     /// Up to when the store may have lost rows without a break in their numbers.
-    pub(crate) async fn set_back_ms(&self) -> Option<u64> {
-        self.0.extent().await.map_or(Some(self.0.parts.now_ms), |extent| extent?.set_back_ms)
+    pub(crate) async fn writes_lost_ms(&self) -> Option<u64> {
+        self.0.extent().await.map_or(Some(self.0.parts.now_ms), |extent| extent?.writes_lost_ms)
     }
 
     /// What the store lacks if its log has a break at this time. Even without one, the archive can know an earlier past.
     pub(crate) async fn missing_until(&self, break_ms: Option<u64>) -> Missing {
-        Missing::of(0..break_ms.max(self.set_back_ms().await).unwrap_or(0) + 1, Cause::NotKept)
+        Missing::of(0..break_ms.max(self.writes_lost_ms().await).unwrap_or(0) + 1, Cause::NotKept)
     }
 }
 

@@ -1,5 +1,5 @@
 //! Compares the partitions with what this process knows of them. It marks those that have lost their data, and finds
-//! setbacks. The rules are in [`recadero_core::store::identity`].
+//! lost writes. The rules are in [`recadero_core::store::identity`].
 
 pub(crate) mod adoption;
 mod known;
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::store::identity::{Known, Loss, SETBACK_REPORTED_S, Stamp, Verdict, judge};
+use recadero_core::store::identity::{Known, LOST_WRITES_REPORTED_S, Loss, Stamp, Verdict, judge};
 
 pub(super) use self::known::Identities;
 use self::known::Seen;
@@ -32,22 +32,22 @@ struct Check {
     has_reply: bool,
     changes: Vec<(Partition, Change)>,
     first_loss: Option<(Partition, Loss)>,
-    /// The seconds of the longest setback.
-    setback_s: Option<u64>,
+    /// The most seconds of writes that a partition has lost.
+    lost_writes_s: Option<u64>,
     /// The partitions whose numbers have to jump.
     jumping: Vec<Partition>,
 }
 
 impl Check {
-    /// Looks for a setback in a partition whose data may be used.
+    /// Looks for lost writes in a partition whose data may be used.
     fn compare(&mut self, reading: &Reading, stamp: Stamp, seen: Seen) {
         let mut has_to_jump = reading.jump.is_some();
         if stamp.identity == seen.known.stamp.identity {
             let seconds = seen.known.stamp.age_s.saturating_sub(stamp.age_s);
             let lacks_appends = reading.appends.lack_any_of(seen.appends);
-            if lacks_appends || seconds >= SETBACK_REPORTED_S {
-                self.changes.push((reading.partition, Change::Setback(seen)));
-                self.setback_s = self.setback_s.max(Some(seconds));
+            if lacks_appends || seconds >= LOST_WRITES_REPORTED_S {
+                self.changes.push((reading.partition, Change::LostWrites(seen)));
+                self.lost_writes_s = self.lost_writes_s.max(Some(seconds));
             }
             has_to_jump |= lacks_appends;
         }
@@ -65,14 +65,14 @@ impl RedisStore {
         self.check_identities(false).await;
     }
 
-    /// Checks the partitions until the data is lost, is no longer `is_lost`, or is set back by seconds. In each case, a
+    /// Checks the partitions until the data is lost, is no longer `is_lost`, or lacks seconds of writes. In each case, a
     /// version that the caller has cached can stand for something else.
     pub(super) async fn watch_identities(&self, is_lost: bool) {
         loop {
             self.connections.connector().wait_for_failover().await;
             // An adoption counts as a loss until the caller has stopped its work.
             let check = self.check_identities(is_lost).await;
-            if self.identities.is_lost() != is_lost || check.setback_s >= Some(SETBACK_REPORTED_S) {
+            if self.identities.is_lost() != is_lost || check.lost_writes_s >= Some(LOST_WRITES_REPORTED_S) {
                 return;
             }
             tokio::time::sleep(if check.has_reply { CHECK_EVERY } else { CHECK_AGAIN_AFTER }).await;
@@ -141,8 +141,8 @@ impl RedisStore {
             let loss = check.first_loss.map(|(partition, loss)| (partition, loss.describe()));
             self.telemetry.emit(&TelemetryEvent::DataLost { loss });
         }
-        if let Some(seconds) = check.setback_s {
-            self.telemetry.emit(&TelemetryEvent::DataSetBack { seconds, jumping_partitions: check.jumping.len() });
+        if let Some(seconds) = check.lost_writes_s {
+            self.telemetry.emit(&TelemetryEvent::WritesLost { seconds, jumping_partitions: check.jumping.len() });
         }
         self.finish_jumps(&check.jumping).await;
     }

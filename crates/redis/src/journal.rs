@@ -361,7 +361,7 @@ fn read_status(partition: Partition, now_ms: u64, Caught(reply): Caught<JournalR
         gap_of: read_workspace(reply.gap_of),
         earlier_gap: read_gap(reply.earlier_gap)?,
         position: reply.position,
-        set_back_ms: reply.set_back_ms,
+        writes_lost_ms: reply.writes_lost_ms,
         trims: reply.trims,
         cleaned_ms: reply.cleaned_ms,
         expired_ms: reply.expired_ms,
@@ -380,7 +380,7 @@ fn read_gap(text: Option<String>) -> Result<Option<Gap>> {
     Ok(Some(Gap { since_ms, until_ms, records }))
 }
 
-/// An erasure that cannot be read is an error, because passing over it would show what it covers.
+/// An erasure that cannot be read is an error, because skipping it would show what it covers.
 fn read_erasures(lines: &str) -> Result<Vec<Erasure>> {
     let read = |line: &str| {
         let (at_ms, subject) = line.split_once(' ')?;

@@ -112,11 +112,11 @@ impl LeaseStore for RedisStore {
 }
 
 impl RedisStore {
-    /// Lets claims and commits take their general paths also in the usual case. Tests compare the data that both leave.
+    /// Lets claims and commits take their general paths instead of the fast path. Tests compare the data that both leave.
     #[doc(hidden)]
     #[must_use]
-    pub fn without_usual_cases(self) -> Self {
-        Self { tries_usual_cases: false, ..self }
+    pub fn without_fast_paths(self) -> Self {
+        Self { tries_fast_paths: false, ..self }
     }
 
     async fn find_due(&self, queries: &[DueQuery]) -> Result<Vec<Vec<Due>>> {
@@ -165,7 +165,7 @@ impl RedisStore {
         let claim = ClaimLanes {
             places,
             requests: order.iter().map(request).collect(),
-            tries_usual_case: self.tries_usual_cases,
+            tries_fast_path: self.tries_fast_paths,
         };
         let replies = self.connections.run(&ScriptCall::with(self.context(), keys, &claim)).await?;
         let mut claims = vec![Claim::Unavailable; requests.len()];

@@ -140,8 +140,8 @@ pub struct RedisStore {
     identities: Arc<Identities>,
     /// Whether one call may use the keys of several partitions.
     spans_partitions: bool,
-    /// False only in tests: see [`Self::without_usual_cases`].
-    tries_usual_cases: bool,
+    /// False only in tests: see [`Self::without_fast_paths`].
+    tries_fast_paths: bool,
     /// How appends are confirmed with the durabilities `disk` and `replica`.
     required_durability: Option<Arc<RequiredDurability>>,
     /// Confirms the changes of users with the durabilities `auto` and `replica`, and appends with `auto`.

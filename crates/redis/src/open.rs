@@ -147,7 +147,7 @@ impl RedisStore {
             partitions: options.partitions,
             encryption,
             required_durability,
-            tries_usual_cases: true,
+            tries_fast_paths: true,
             writers: Writers::default(),
             scans: Arc::default(),
             clock: Clock::system(),

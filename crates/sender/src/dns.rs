@@ -9,13 +9,13 @@
 //! - search domains and the hosts file
 //! - name servers that answer for only one address family, because hickory waits for both
 //! - one name server that answers with an error, which hickory takes for the result of all
-//! - name servers that are down (`dns/control.rs`)
+//! - name servers that are down (`dns/probe.rs`)
 //!
 //! A name that contains a dot is first looked up without a search domain, whatever `ndots` says. Kubernetes sets
 //! `ndots` to 5, which would cause four queries for nearly every customer's name.
 
 mod answers;
-mod control;
+mod probe;
 pub mod system;
 
 use std::io;
@@ -42,7 +42,7 @@ use recadero_core::attempts::attempt::Shortage;
 use tokio::time::{Instant, timeout};
 
 use self::answers::{AnswerCache, CachedAnswer};
-use self::control::Control;
+use self::probe::Probe;
 use crate::resolve::{ADDRESSES_MAX, Lookup, NameServersDown, SOCKETS_PER_LOOKUP};
 use crate::shortage;
 
@@ -76,7 +76,7 @@ pub struct Dns {
     search: Vec<Name>,
     hosts: Hosts,
     cache: AnswerCache,
-    control: Control,
+    probe: Probe,
 }
 
 impl Dns {
@@ -114,7 +114,7 @@ impl Dns {
         options.attempts = options.attempts.max(REPEATS_MIN);
         options.num_concurrent_reqs = PARALLEL_SERVERS;
         options.use_hosts_file = ResolveHosts::Never; // This module reads the hosts file.
-        options.cache_size = 0; // `AnswerCache` caches only addresses, and control queries must reach a server.
+        options.cache_size = 0; // `AnswerCache` caches only addresses, and probe queries must reach a server.
         options.ip_strategy = LookupIpStrategy::Ipv4Only; // Unused: this module queries both families.
         let search = config.search().to_vec();
         let mut names = Hosts::default();
@@ -139,7 +139,7 @@ impl Dns {
             search,
             hosts: names,
             cache: AnswerCache::default(),
-            control: Control::default(),
+            probe: Probe::default(),
         })
     }
 
@@ -168,7 +168,7 @@ impl Dns {
 
     /// Queries the candidates of a host until one has addresses.
     async fn search(&self, host: &str, started_at: Instant) -> io::Result<Vec<IpAddr>> {
-        let mut pending = self.cache.begin(host, &self.control);
+        let mut pending = self.cache.begin(host, &self.probe);
         let mut exists = false;
         for name in self.candidates(parse_name(host)?) {
             match self.query(&name).await {
@@ -224,11 +224,11 @@ impl Dns {
 
     /// Sends one query. If a name server answers with an error, such as `SERVFAIL`, each of them is asked by itself.
     async fn ask(&self, name: &Name, record_type: RecordType) -> Result<Answer, NetError> {
-        let first = self.control.query(&self.resolver, name, record_type).await;
+        let first = self.probe.query(&self.resolver, name, record_type).await;
         if !matches!(first, Err(NetError::Dns(DnsError::ResponseCode(_)))) {
             return first;
         }
-        let queries = self.single_servers.iter().map(|server| self.control.query(server, name, record_type));
+        let queries = self.single_servers.iter().map(|server| self.probe.query(server, name, record_type));
         let mut results = stream::iter(queries.collect::<Vec<_>>()).buffer_unordered(PARALLEL_SERVERS);
         while let Some(result) = results.next().await {
             if result.as_ref().err().is_none_or(NetError::is_no_records_found) {
@@ -280,12 +280,12 @@ impl Lookup for Dns {
         tokio::select! {
             biased;
             result = self.search(host, started_at) => result,
-            () = self.control.until_down(&self.resolver, started_at) => Err(outage()),
+            () = self.probe.until_down(&self.resolver, started_at) => Err(outage()),
         }
     }
 
     async fn were_down(&self, since: Instant) -> bool {
-        self.control.were_down(&self.resolver, since).await
+        self.probe.were_down(&self.resolver, since).await
     }
 
     async fn late_addresses(&self, host: &str) -> Vec<IpAddr> {
@@ -298,9 +298,9 @@ impl Lookup for Dns {
         late
     }
 
-    async fn control(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
+    async fn probe(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
         let name = parse_name(host).ok()?;
-        if control::is_local(&name) || !self.addresses_in_hosts(&name).is_empty() {
+        if probe::is_local(&name) || !self.addresses_in_hosts(&name).is_empty() {
             return None;
         }
         for name in self.candidates(name) {

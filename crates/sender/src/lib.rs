@@ -73,10 +73,10 @@ pub mod shortage;
 use attempt_context::AttemptContext;
 use body::{Deadline, RequestBody, RequestStart};
 use client::{Client, Connections};
-use connecting::controls::Controls;
 pub use connecting::egress::EgressProxy;
 use connecting::egress::ProxyDown;
 use connecting::failed_addresses::{FailedAddresses, Target};
+use connecting::probes::Probes;
 use connecting::route::Route;
 use connecting::tls::ExtraRoots;
 pub use connecting::tls::{SetupError, install_crypto};
@@ -116,7 +116,7 @@ pub struct HttpSender {
     tls: ClientConfig,
     closing: ClosingHosts,
     failed_addresses: Arc<FailedAddresses>,
-    controls: Arc<Controls>,
+    probes: Arc<Probes>,
     open: Arc<OpenConnections>,
     guard: Arc<Guard>,
     lookups: Arc<LookupPermits>,
@@ -185,7 +185,7 @@ impl HttpSender {
         let route = Route::new(resolver, options.egress_proxy.as_ref(), open.clone());
         let client = Client::new(route.clone(), &tls, options.timeout);
         let closing = ClosingHosts::new(clock.clone());
-        let controls = Arc::new(Controls::new(guard.clone(), lookup, route.clone(), tls.clone()));
+        let probes = Arc::new(Probes::new(guard.clone(), lookup, route.clone(), tls.clone()));
         Ok(Self {
             client,
             route,
@@ -193,7 +193,7 @@ impl HttpSender {
             tls,
             closing,
             failed_addresses: Arc::default(),
-            controls,
+            probes,
             open,
             guard,
             lookups,
@@ -219,7 +219,7 @@ impl HttpSender {
             tls,
             closing: ClosingHosts::new(self.clock.clone()),
             failed_addresses: self.failed_addresses.clone(),
-            controls: self.controls.clone(),
+            probes: self.probes.clone(),
             open: self.open.clone(),
             guard: self.guard.clone(),
             lookups: self.lookups.clone(),
@@ -423,8 +423,8 @@ impl HttpSender {
                 _ => None,
             };
             outage.map_or(Ok(()), Err)?;
-            transport.control_time = self.clock.monotonic().saturating_sub(failed_at);
-            limit.started_at += transport.control_time;
+            transport.probe_time = self.clock.monotonic().saturating_sub(failed_at);
+            limit.started_at += transport.probe_time;
         }
         Ok(self.record_address(target, success, result, &start, context))
     }
@@ -519,8 +519,8 @@ impl Sender for HttpSender {
         Ok(attempted)
     }
 
-    async fn control(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
-        self.controls.make(witness, stage).await
+    async fn probe(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
+        self.probes.make(witness, stage).await
     }
 
     async fn send_unjudged(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {

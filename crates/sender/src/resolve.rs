@@ -50,7 +50,7 @@ pub trait Lookup: Send + Sync {
 
     /// A lookup that no cache can answer. `None` if the name needs no name server.
     #[doc(hidden)]
-    async fn control(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
+    async fn probe(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
         Some(self.lookup(host).await)
     }
 }
@@ -116,9 +116,9 @@ impl Resolver {
         self.permitted(addresses)
     }
 
-    /// Like [`Self::resolve`], for [`Lookup::control`].
-    pub(crate) async fn control(&self, host: &str) -> Option<Result<Vec<IpAddr>, ResolveError>> {
-        let answer = self.lookup.control(host).await?;
+    /// Like [`Self::resolve`], for [`Lookup::probe`].
+    pub(crate) async fn probe(&self, host: &str) -> Option<Result<Vec<IpAddr>, ResolveError>> {
+        let answer = self.lookup.probe(host).await?;
         Some(answer.map_err(ResolveError::Unresolved).and_then(|addresses| self.permitted(addresses)))
     }
 

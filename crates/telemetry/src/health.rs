@@ -42,7 +42,7 @@ struct HealthState {
     rejects: Option<String>,
     /// Why the store does not accept events, if it does not.
     intake: Option<String>,
-    /// How many partitions the last poll has passed over.
+    /// How many partitions the last poll has skipped.
     failed_partitions: usize,
     is_data_lost: bool,
     is_draining: bool,

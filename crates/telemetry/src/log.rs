@@ -318,7 +318,7 @@ impl Sink for LogSink {
                 partition,
                 detail, "Redis has lost its data; bring it back, or run `recadero adopt`. Events stay in RabbitMQ"
             ),
-            TelemetryEvent::DataSetBack { seconds, jumping_partitions } => warn!(
+            TelemetryEvent::WritesLost { seconds, jumping_partitions } => warn!(
                 seconds,
                 jumping_partitions,
                 "Redis lacks its last writes: a replica has taken over, or it has crashed; recent revocations and erasures may be undone"
@@ -329,7 +329,7 @@ impl Sink for LogSink {
                 let Some(count) = self.unknown_rows.record(list, *count) else { return };
                 warn!(list, count, "rows of a later release are left out; upgrade this process");
             }
-            TelemetryEvent::PassedOver { work, part, error } => self.log_passed_over(work, part, error),
+            TelemetryEvent::PassedOver { work, part, error } => self.log_skipped_part(work, part, error),
             TelemetryEvent::ClockStepped { partition: Partition(partition), step_ms } => {
                 let Some(count) = self.clock_steps.record(*step_ms > 0, 1) else { return };
                 if *step_ms > 0 {
@@ -403,7 +403,7 @@ impl Sink for LogSink {
 
 impl LogSink {
     /// Each damaged part has a line per minute. All that are unreachable share one, because they have one cause.
-    fn log_passed_over(&self, work: &str, part: &StorePart, error: &StoreError) {
+    fn log_skipped_part(&self, work: &str, part: &StorePart, error: &StoreError) {
         let (partition, workspace, endpoint) = match part {
             StorePart::Partition(partition) => (Some(partition.0), None, None),
             StorePart::Workspace(workspace) => (None, Some(workspace.as_str()), None),

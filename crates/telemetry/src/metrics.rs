@@ -450,7 +450,7 @@ impl Sink for Metrics {
             | TelemetryEvent::Durability { .. } => self.servers.record(event),
             TelemetryEvent::Format { .. }
             | TelemetryEvent::DataLost { .. }
-            | TelemetryEvent::DataSetBack { .. }
+            | TelemetryEvent::WritesLost { .. }
             | TelemetryEvent::UnknownRows { .. }
             | TelemetryEvent::PassedOver { .. }
             | TelemetryEvent::Gauges { .. }

@@ -489,7 +489,7 @@ groups:
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoattemptsfaileverywhere
       - alert: RecaderoEgressUnavailable
         # The short windows let a single lost packet pass. Postponed attempts stand in for the gauge where a process makes no
-        # controls.
+        # probes.
         expr: |
           max by (namespace, job, reason, stage, cause) (max_over_time(recadero_egress_outage{job="recadero"}[2m])) > 0
           or on (namespace, job, reason)

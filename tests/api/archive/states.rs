@@ -361,8 +361,8 @@ async fn the_attempts_of_an_event_stay_in_the_order_of_time_after_redis_has_lost
     let partition = format!("t:{{p{:04}}}", it.partition().0);
     let log = format!("{partition}:log:acme/{}", lane(&endpoint, 0).endpoint);
     assert_eq!(redis::cmd("DEL").arg(log).query(&mut redis), Ok(1));
-    let setback = ("set_back_ms", millis(it.api.clock.unix()));
-    redis::cmd("HSET").arg(format!("{partition}:partition")).arg(setback).exec(&mut redis).unwrap();
+    let lost = ("set_back_ms", millis(it.api.clock.unix()));
+    redis::cmd("HSET").arg(format!("{partition}:partition")).arg(lost).exec(&mut redis).unwrap();
     it.deliver(&endpoint).await;
 
     let event = it.get(&format!("{endpoint}/events/e")).await.body;

@@ -1,9 +1,9 @@
 //! Egress outages: they are never a customer's failure, and a
 //! customer's failure is never taken for one.
 
-mod controls;
 mod customers;
 mod dead_hosts;
+mod probes;
 mod real_network;
 mod server_fixture;
 

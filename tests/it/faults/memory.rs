@@ -1,4 +1,4 @@
-//! A Redis that history or dead endpoints fill: what gives way, and what does not.
+//! A Redis that history or dead endpoints fill: what is evicted, and what is not.
 
 pub mod behind;
 mod borrowing;
@@ -55,7 +55,7 @@ async fn sum(processes: &[Process], name: &str, labels: &str) -> f64 {
     stream::iter(processes).fold(0.0, async |sum, process| sum + metric(process, name, labels).await).await
 }
 
-/// Lets healthy endpoints deliver so many events while others wait for a disabled one. History has to give way, and
+/// Lets healthy endpoints deliver so many events while others wait for a disabled one. History has to be evicted, and
 /// nothing else. Returns the processes, and the paths of the healthy endpoints.
 async fn deliver_beside_a_backlog(
     (installation, rabbit): (&Installation, &Rabbit),

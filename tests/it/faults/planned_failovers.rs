@@ -249,8 +249,8 @@ async fn with_backlog(redis_url: &str, failovers: usize, fail_over: impl AsyncFn
     receiver.respond_with(|_| Response::ok());
     ledger.wait_for_arrival(&receiver, TIMEOUT).await;
     let findings = ledger.verify(&receiver, &lanes);
-    let setbacks = metric(&process, "store_setbacks_total", "").await as u64;
-    findings.report(&[("failovers", failovers.into()), ("setbacks", setbacks.into())]);
+    let lost_writes = metric(&process, "store_setbacks_total", "").await as u64;
+    findings.report(&[("failovers", failovers.into()), ("lost writes", lost_writes.into())]);
     assert!(findings.repeats_per_lane_max <= 2 * failovers, "{findings}");
 }
 

@@ -232,7 +232,7 @@ async fn a_process_without_the_option_leaves_no_hole() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_workspace_that_floods_the_buffer_gives_way_and_its_replay_names_the_gap() {
+async fn a_workspace_that_floods_the_buffer_loses_records_and_its_replay_names_the_gap() {
     let it = Archived::start(&[("RECADERO_ARCHIVE_BUFFER_BYTES", "32KiB"), ("RECADERO_PARTITIONS", "1")]).await;
     std::fs::write(it.root(), "").unwrap();
     let receiver = Receiver::ok().await;

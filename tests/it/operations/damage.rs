@@ -1,4 +1,4 @@
-//! Damage stays where it is: an endpoint, workspace, partition or shard that fails is reported and passed over.
+//! Damage stays where it is: an endpoint, workspace, partition or shard that fails is reported and skipped.
 
 use serde_json::json;
 
@@ -129,7 +129,7 @@ async fn a_partition_that_cannot_be_polled_leaves_the_process_ready_but_degraded
 }
 
 /// Takes down a primary of a Cluster whose other primaries continue.
-async fn a_shard_is_passed_over(take_down: fn(&mut Redis)) -> (RedisCluster, usize, DelivererFixture) {
+async fn a_shard_is_skipped(take_down: fn(&mut Redis)) -> (RedisCluster, usize, DelivererFixture) {
     let receiver = Receiver::with_responses(vec![Response::status(500), Response::ok()]).await;
     let mut cluster = RedisCluster::start_without_replicas(&["--cluster-require-full-coverage", "no"]).await;
     let fixture = DelivererFixture::start(&cluster.urls(), &[EXPIRES_SOON]).await;
@@ -153,14 +153,14 @@ async fn a_shard_is_passed_over(take_down: fn(&mut Redis)) -> (RedisCluster, usi
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_dead_shard_of_a_cluster_is_reported_and_passed_over() {
-    a_shard_is_passed_over(Redis::kill).await;
+async fn a_dead_shard_of_a_cluster_is_reported_and_skipped() {
+    a_shard_is_skipped(Redis::kill).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_frozen_shard_of_a_cluster_does_not_starve_the_others() {
-    let (mut cluster, down, fixture) = a_shard_is_passed_over(Redis::pause).await;
+    let (mut cluster, down, fixture) = a_shard_is_skipped(Redis::pause).await;
     cluster.primaries[down].resume();
     fixture.until_metric("gauges_incomplete", "", |value| value == 0.0).await;
 }

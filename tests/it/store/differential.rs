@@ -18,11 +18,11 @@
 
 mod apply;
 mod batches;
+mod fast_paths;
 mod generate;
 mod journal;
 mod lua_bugs;
 mod profile;
-mod usual_cases;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Damaged data in Redis is passed over, and everything else is still maintained and found.
+//! Damaged data in Redis is skipped, and everything else is still maintained and found.
 
 use recadero::store::search::Search;
 use recadero::store::seek::Seek;
@@ -67,7 +67,7 @@ async fn an_endpoint_with_a_key_of_the_wrong_type_loses_nothing_and_delays_no_ot
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn maintenance_passes_over_records_that_cannot_be_read_and_damaged_workspaces_and_lists() {
+async fn maintenance_skips_records_that_cannot_be_read_and_damaged_workspaces_and_lists() {
     let (endpoint, log) = (key("endpoint:w/ep_b"), key("log:w/ep_b"));
     let (workspace, configs, purging) = (key("workspace:w"), key("configs:w"), key("purging"));
     let (all, others) = (["ep_a", "ep_b", "ep_c", "ep_x"], ["ep_a", "ep_c", "ep_x"]);
@@ -92,7 +92,7 @@ async fn maintenance_passes_over_records_that_cannot_be_read_and_damaged_workspa
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn searches_and_reports_pass_over_damage_and_say_that_they_are_incomplete() {
+async fn searches_and_reports_skip_damage_and_say_that_they_are_incomplete() {
     let fixture = store_with_expired_events().await;
     let (store, server) = (&fixture.store, fixture.server());
     let url = endpoint_config(1, 1).url;

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use super::{Invariant, Violation};
 use crate::trace::{Entry, TraceEvent};
 
-/// How long a process that alone is cut off may claim lanes: an attempt, its controls and a heartbeat.
+/// How long a process that alone is cut off may claim lanes: an attempt, its probes and a heartbeat.
 const LEAVES_WITHIN_MS: u64 = 15_000;
 
-/// A shorter outage can be over before the first controls. The attempt that it has failed then stays counted.
+/// A shorter outage can be over before the first probes. The attempt that it has failed then stays counted.
 const NOTICED_WITHIN_MS: u64 = 15_000;
 
 pub fn check(trace: &[Entry]) -> Vec<Violation> {

@@ -128,7 +128,7 @@ impl Service {
     }
 
     /// Reads endpoints, those of a workspace together, and keeps their order. Deleted and repeated ones are left out, and
-    /// those that cannot be read are passed over.
+    /// those that cannot be read are skipped.
     pub async fn readable_endpoints(
         &self,
         wanted: &[(WorkspaceId, EndpointId)],

@@ -78,7 +78,7 @@ pub async fn with_deliveries(
         logged.iter_mut().for_each(LoggedEvent::shorten);
     }
     for logged in &mut logged {
-        logged.is_incomplete = view.passed_over.has_any_since(logged.event.at_ms);
+        logged.is_incomplete = view.skipped_periods.has_any_since(logged.event.at_ms);
     }
     Ok(logged)
 }

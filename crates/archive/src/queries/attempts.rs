@@ -42,7 +42,7 @@ impl Page {
             since_ms = since_ms.max(self.examined_ms);
         }
         let gaps = view.gaps(&(since_ms..query.period.end)).await?;
-        Ok(ArchivedAttempts { gaps, is_incomplete: view.passed_over.has_any(), ..self.found })
+        Ok(ArchivedAttempts { gaps, is_incomplete: view.skipped_periods.has_any(), ..self.found })
     }
 }
 

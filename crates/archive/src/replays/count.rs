@@ -37,7 +37,7 @@ pub async fn count(view: View<'_>, endpoint: &EndpointId, filter: &ReplayFilter)
             selected.has_more
         };
         if !has_more {
-            return Ok(Counted { events, is_partial: view.passed_over.has_any() });
+            return Ok(Counted { events, is_partial: view.skipped_periods.has_any() });
         }
     }
     let keys = match filter.contact {

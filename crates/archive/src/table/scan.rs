@@ -11,7 +11,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use super::Entry;
 use super::read::Cursor;
 use crate::Archive;
-use crate::damage::PassedOver;
+use crate::damage::SkippedPeriods;
 use crate::error::{Error, Result};
 use crate::files::File;
 
@@ -56,7 +56,7 @@ pub struct Scan<'a> {
     heads: BinaryHeap<Head>,
     /// The sources without a head. They read on only when another entry is needed.
     spent: Vec<usize>,
-    passed_over: Option<PassedOver>,
+    skipped_periods: Option<SkippedPeriods>,
 }
 
 enum Source<'a> {
@@ -90,14 +90,14 @@ impl PartialOrd for Head {
 }
 
 impl<'a> Scan<'a> {
-    /// With `passed_over`, a file ends where it is damaged, and is noted there. Otherwise that is an error.
+    /// With `skipped_periods`, a file ends where it is damaged, and is noted there. Otherwise that is an error.
     pub async fn open(
         archive: &'a Archive,
         files: Vec<File>,
         bounds: Bounds,
-        passed_over: Option<&PassedOver>,
+        skipped_periods: Option<&SkippedPeriods>,
     ) -> Result<Self> {
-        Self::open_towards(Direction::Forward, archive, files, bounds, passed_over).await
+        Self::open_towards(Direction::Forward, archive, files, bounds, skipped_periods).await
     }
 
     /// The same in either direction. Only a scan that goes forward can seek.
@@ -106,13 +106,13 @@ impl<'a> Scan<'a> {
         archive: &'a Archive,
         files: Vec<File>,
         bounds: Bounds,
-        passed_over: Option<&PassedOver>,
+        skipped_periods: Option<&SkippedPeriods>,
     ) -> Result<Self> {
         let mut openings = Vec::new();
         for file in files {
             if file.label.touches(&bounds.period) {
                 let opening = open_at_first(archive, file.clone(), &bounds, direction);
-                openings.push(async move { pass_over(opening.await, &file, passed_over) });
+                openings.push(async move { skip_damaged(opening.await, &file, skipped_periods) });
             }
         }
         let opened: Vec<_> = stream::iter(openings).buffered(OPENED_AT_ONCE).try_collect().await?;
@@ -122,7 +122,7 @@ impl<'a> Scan<'a> {
             sources: Vec::new(),
             heads: BinaryHeap::new(),
             spent: Vec::new(),
-            passed_over: passed_over.cloned(),
+            skipped_periods: skipped_periods.cloned(),
         };
         for (cursor, entry) in opened.into_iter().flatten() {
             scan.heads.push(Head { entry, source: scan.sources.len(), direction });
@@ -160,7 +160,7 @@ impl<'a> Scan<'a> {
         Ok(Some(entry))
     }
 
-    /// Passes over the entries below a key.
+    /// Skips the entries below a key.
     pub fn seek(&mut self, start: &Bytes) {
         if *start > self.bounds.keys.start {
             self.bounds.keys.start = start.clone();
@@ -179,7 +179,7 @@ impl<'a> Scan<'a> {
         match &mut self.sources[source] {
             Source::File(cursor) => {
                 let next = step(cursor, &self.bounds, self.direction).await;
-                pass_over(next, &cursor.file, self.passed_over.as_ref())
+                skip_damaged(next, &cursor.file, self.skipped_periods.as_ref())
             }
             Source::Run(run, left) => {
                 left.start = left.start.max(run.partition_point(|entry| entry.key < keys.start));
@@ -203,9 +203,13 @@ impl<'a> Scan<'a> {
     }
 }
 
-fn pass_over<T>(read: Result<Option<T>>, file: &File, passed_over: Option<&PassedOver>) -> Result<Option<T>> {
-    if let (Err(Error::Unreadable { .. }), Some(passed_over)) = (&read, passed_over) {
-        passed_over.add(file.label.oldest_ms, file.label.newest_ms);
+fn skip_damaged<T>(
+    read: Result<Option<T>>,
+    file: &File,
+    skipped_periods: Option<&SkippedPeriods>,
+) -> Result<Option<T>> {
+    if let (Err(Error::Unreadable { .. }), Some(skipped_periods)) = (&read, skipped_periods) {
+        skipped_periods.add(file.label.oldest_ms, file.label.newest_ms);
         return Ok(None);
     }
     read

@@ -94,7 +94,7 @@ impl View<'_> {
         let mut groups = overlapping(&self.files);
         groups.retain(|group| group.iter().any(|file| file.label.touches(period)));
         let mut parts = Vec::new();
-        if groups.len() <= NEWEST_FILES || self.status.set_back_ms >= self.kept_since_ms() {
+        if groups.len() <= NEWEST_FILES || self.status.writes_lost_ms >= self.kept_since_ms() {
             return Ok(parts);
         }
         let endpoint = self.archive.parts.store.endpoint(self.workspace, endpoint).await?;

@@ -11,7 +11,7 @@ use recadero_api::{Code, Problem, ProblemReason};
 use recadero_core::parsing::input::typed;
 use url::Url;
 
-use crate::frame::problem;
+use crate::layout::problem;
 
 /// The field of every form that contains the session's CSRF token.
 pub const CSRF: &str = "csrf";

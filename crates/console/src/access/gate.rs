@@ -13,8 +13,8 @@ use recadero_api::{Code, Problem, ProblemReason, Service};
 
 use super::form::{CSRF, FormData, require_same_origin, wrong_session};
 use super::platform_sign_in;
-use crate::frame::problem;
-use crate::frame::request_context::RequestContext;
+use crate::layout::problem;
+use crate::layout::request_context::RequestContext;
 use crate::page_not_found;
 
 /// Admits requests that have a session with the necessary access. A form must come from a page of that session.

@@ -9,7 +9,7 @@ use recadero_api::console::console_page::ConsolePage;
 use url::Url;
 
 use crate::CONSOLE_PATH;
-use crate::frame::request_context::RequestContext;
+use crate::layout::request_context::RequestContext;
 
 /// The page at which a sign-in arrives, for a path as browsers see it. `None` if it belongs to no workspace.
 pub fn page_of(context: &RequestContext, path: &str) -> Option<ConsolePage> {

@@ -23,10 +23,10 @@ use url::Url;
 
 use super::form::{self, FormData};
 use super::platform_sign_in;
-use crate::frame::flash::Flash;
-use crate::frame::page::{Page, show, show_as};
-use crate::frame::request_context::SESSION;
-use crate::frame::{home, problem};
+use crate::layout::flash::Flash;
+use crate::layout::page::{Page, show, show_as};
+use crate::layout::request_context::SESSION;
+use crate::layout::{home, problem};
 use crate::texts::{Text, Texts};
 
 /// The question before a link replaces the session of another workspace.

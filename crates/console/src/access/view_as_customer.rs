@@ -13,7 +13,7 @@ use recadero_core::ids::WorkspaceId;
 
 use super::customer_view;
 use super::form::{self, FormData};
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 
 pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/view", post(select))

@@ -30,7 +30,7 @@ use super::event_log::{Column, EventLog, LoggedEvent, Position};
 use super::replay_progress::ReplayProgress;
 use super::send_again::{SendAgain, may_resend};
 use super::views::Views;
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;

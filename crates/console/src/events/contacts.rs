@@ -18,7 +18,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::event_log::LoggedEvent;
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 
 /// The longest name, in characters.
 const NAME_CHARS_MAX: usize = 60;

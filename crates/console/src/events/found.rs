@@ -17,7 +17,7 @@ use recadero_history::{Cause, Events, Limit, Missing};
 
 use super::event::event_state::badge;
 use super::workspace_event;
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::texts::{Text, Texts};
 use crate::widgets::continuation::Continuation;
 use crate::widgets::event_names;

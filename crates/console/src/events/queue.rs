@@ -18,7 +18,7 @@ use super::attempt_summary::path_segment;
 use super::contacts;
 use super::retries::{Retries, retries};
 use super::views::{View, Views};
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;

@@ -12,7 +12,7 @@ use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::store::replays::{Replay, ReplayState};
 
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::timestamp::Timestamp;
 

@@ -20,8 +20,8 @@ use recadero_history::{Cause, Limit, ReplayPlan};
 use uuid::Uuid;
 
 use crate::access::form::FormData;
-use crate::frame::flash::Flash;
-use crate::frame::page::{Breadcrumb, Page, show_as};
+use crate::layout::flash::Flash;
+use crate::layout::page::{Breadcrumb, Page, show_as};
 use crate::texts::{Text, Texts};
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::confirm::Question;

@@ -26,7 +26,7 @@ use super::event::exchange::Body;
 use super::event::not_found;
 use super::event::place::QueuePlaceView;
 use super::found::SearchNotes;
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names;
 use crate::widgets::timestamp::Timestamp;

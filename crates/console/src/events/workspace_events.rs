@@ -12,7 +12,7 @@ use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
 
 use super::found::{FoundEvents, SearchQuery};
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
 use crate::widgets::periods::Periods;
 use crate::widgets::{event_names, time_field};

@@ -27,7 +27,7 @@ use recadero_core::store::records::{Attempt, Endpoint};
 
 use self::selection::{Count, Criterion, Selection, SelectionLink};
 use super::workspace_link::{WorkspaceLink, readable_record};
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::state::{State, StateWithCause};
 use crate::widgets::result;
@@ -61,7 +61,7 @@ struct NeedsAttention {
     figures: [Figure; 6],
     /// Whether no webhook needs attention.
     is_all_well: bool,
-    /// Whether a part of the store was passed over.
+    /// Whether a part of the store was skipped.
     is_incomplete: bool,
     path: String,
     selection: Selection,

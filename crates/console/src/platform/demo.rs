@@ -12,9 +12,9 @@ use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::ids::WorkspaceId;
 
 use crate::access::form::FormData;
-use crate::frame::flash::Flash;
-use crate::frame::page::{Breadcrumb, Page, show};
-use crate::frame::problem;
+use crate::layout::flash::Flash;
+use crate::layout::page::{Breadcrumb, Page, show};
+use crate::layout::problem;
 use crate::texts::{Text, Texts};
 use crate::webhooks::state::State;
 use crate::widgets::timestamp::{Timestamp, duration};

@@ -18,9 +18,9 @@ use recadero_core::rejects::LIST_MAX;
 
 use super::workspace_link::WorkspaceLink;
 use crate::access::form::FormData;
-use crate::frame::flash::Flash;
-use crate::frame::page::{Breadcrumb, Page, show};
-use crate::frame::problem;
+use crate::layout::flash::Flash;
+use crate::layout::page::{Breadcrumb, Page, show};
+use crate::layout::problem;
 use crate::texts::Texts;
 use crate::widgets::list_page::PageLinks;
 

@@ -22,7 +22,7 @@ use recadero_core::store::search::{Found, Search};
 
 use super::workspace_link::{WorkspaceLink, readable_record};
 use crate::events::workspace_event;
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
 use crate::widgets::timestamp::duration;
 use crate::widgets::url_query::url_query;
@@ -49,7 +49,7 @@ struct Results {
     older_events: String,
     /// The URL of the next step, if there are workspaces left to search.
     further: Option<String>,
-    /// Whether a part of the store was passed over.
+    /// Whether a part of the store was skipped.
     is_incomplete: bool,
 }
 

@@ -7,7 +7,7 @@ use recadero_core::ids::WorkspaceId;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Workspace;
 
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 
 /// A part of a page.
 #[derive(Template)]

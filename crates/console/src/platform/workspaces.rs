@@ -17,8 +17,8 @@ use recadero_core::store::StoreError;
 use recadero_core::store::damage::StorePart;
 
 use super::workspace_link::WorkspaceLink;
-use crate::frame::flash::Flash;
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::flash::Flash;
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
 use crate::widgets::confirm::Question;
 use crate::widgets::list_page;
@@ -40,7 +40,7 @@ struct Workspaces {
     query: String,
     rows: Vec<Row>,
     links: PageLinks,
-    /// Whether a part of the store was passed over.
+    /// Whether a part of the store was skipped.
     is_incomplete: bool,
 }
 

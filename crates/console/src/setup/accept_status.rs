@@ -20,9 +20,9 @@ use recadero_core::store::records::{AttemptRow, Config};
 
 use super::chat::format_to_offer;
 use crate::access::form::FormData;
-use crate::frame::flash::Flash;
-use crate::frame::page::Page;
-use crate::frame::problem;
+use crate::layout::flash::Flash;
+use crate::layout::page::Page;
+use crate::layout::problem;
 use crate::webhooks::questions::endpoint_path;
 
 /// The button below the explanation of a failure.

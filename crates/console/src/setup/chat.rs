@@ -19,7 +19,7 @@ use recadero_core::store::records::Config;
 use recadero_texts::Locale;
 
 use crate::access::form::FormData;
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::test_event::sample_type;
 

@@ -7,8 +7,8 @@ use recadero_api::setup::client_certificate::{CertificateChange, FIELD};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 
 use crate::access::form::FormData;
-use crate::frame::page::Page;
-use crate::frame::problem::explain;
+use crate::layout::page::Page;
+use crate::layout::problem::explain;
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::Timestamp;
 

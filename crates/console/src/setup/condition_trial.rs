@@ -13,8 +13,8 @@ use recadero_api::{Problem, Service};
 
 use super::endpoint_form::conditions::ConditionForm;
 use crate::access::form::FormData;
-use crate::frame::page::{Breadcrumb, Page, show};
-use crate::frame::problem::explain;
+use crate::layout::page::{Breadcrumb, Page, show};
+use crate::layout::problem::explain;
 use crate::texts::Texts;
 use crate::widgets::event_names;
 use crate::widgets::timestamp::Timestamp;

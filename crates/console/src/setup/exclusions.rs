@@ -6,7 +6,7 @@ use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 
 /// A part of a page.
 #[derive(Template)]

@@ -13,7 +13,7 @@ use recadero_api::Service;
 use recadero_core::settings::policy::{GoneRule, OnExhausted, QuotaScope};
 
 use super::secret::Snippets;
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::duration;
 

@@ -13,7 +13,7 @@ use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 
 use super::secret;
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::webhooks::questions::endpoint_path;
 
 pub fn routes() -> Router<Arc<Service>> {

@@ -12,8 +12,8 @@ use recadero_core::credentials::receiver_auth::{ClientAuth, OAuth2Client, Receiv
 use recadero_core::parsing::input::typed::trim;
 
 use crate::access::form::FormData;
-use crate::frame::page::Page;
-use crate::frame::problem::{self, explain};
+use crate::layout::page::Page;
+use crate::layout::problem::{self, explain};
 use crate::texts::{Text, Texts};
 
 /// The values of the fields as they were entered.

@@ -6,7 +6,7 @@ use recadero_api::Service;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::texts::Texts;
 use crate::widgets::timestamp::Timestamp;
 

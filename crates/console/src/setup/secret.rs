@@ -12,7 +12,7 @@ use recadero_core::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATUR
 
 use super::condition_warnings::condition_warnings;
 use super::rotation::Overlap;
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::test_event::sample_type;
 use crate::widgets::webhook_name::WebhookName;

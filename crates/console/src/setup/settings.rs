@@ -21,7 +21,7 @@ use super::condition_warnings::condition_warnings;
 use super::endpoint_form::conditions::ConditionFields;
 use super::exclusions::Exclusions;
 use super::signing::Signing;
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;

@@ -20,7 +20,7 @@ use super::pasted_headers::pasted_headers;
 use super::rotation::Overlap;
 use super::secret::Snippets;
 use crate::access::form::FormData;
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;

@@ -15,8 +15,8 @@ use recadero_core::credentials::signing::OVERLAP_HOURS;
 
 use super::questions;
 use crate::access::form::FormData;
-use crate::frame::flash::Flash;
-use crate::frame::page::Page;
+use crate::layout::flash::Flash;
+use crate::layout::page::Page;
 use crate::setup::secret;
 
 pub fn routes() -> Router<Arc<Service>> {

@@ -17,7 +17,7 @@ use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::live::{self, Live};
 use super::state::State as WebhookState;
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::setup::client_certificate::expiry;
 use crate::setup::exclusions::Exclusions;
 use crate::setup::secret::Snippets;

@@ -8,7 +8,7 @@ use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
 use super::state::State;
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::texts::{Text, Texts};
 use crate::widgets::webhook_name::WebhookName;
 

@@ -9,7 +9,7 @@ use recadero_core::store::records::Endpoint;
 use super::endpoint_head::{EndpointHead, Tab};
 use super::questions::endpoint_path;
 use super::state::State;
-use crate::frame::page::{Breadcrumb, Page};
+use crate::layout::page::{Breadcrumb, Page};
 use crate::widgets::webhook_name::WebhookName;
 
 /// What the templates know as `tab`.

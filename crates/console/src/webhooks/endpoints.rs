@@ -22,7 +22,7 @@ use super::questions::FROM_LIST_QUERY;
 use super::quota::Quota;
 use super::state::{State, StateWithCause};
 use crate::events::found::{FoundEvents, SearchQuery};
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
 use crate::widgets::chart::SmallChart;
 use crate::widgets::list_page::{ListPage, PageLinks};

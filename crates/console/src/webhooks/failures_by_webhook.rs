@@ -10,7 +10,7 @@ use recadero_api::{Problem, Service};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::widgets::webhook_name::WebhookName;
 
 /// The number of other webhooks whose log is read, and of those that are read at the same time.

@@ -32,7 +32,7 @@ use crate::events::contacts;
 use crate::events::event::batch::may_hide_failures;
 use crate::events::event_log::{Column, EventLog, LoggedEvent};
 use crate::events::retries::{Retries, retries};
-use crate::frame::page::{Page, show};
+use crate::layout::page::{Page, show};
 use crate::texts::Texts;
 use crate::widgets::chart::{self, Chart};
 use crate::widgets::sort::{Column as _, Heading};

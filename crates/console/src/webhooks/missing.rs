@@ -9,7 +9,7 @@ use recadero_history::Lost;
 use super::questions::endpoint_path;
 use super::state::State;
 use crate::events::send_again::{Selection, SendAgain, may_resend};
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::texts::Text;
 use crate::widgets::timestamp::Timestamp;
 

@@ -5,7 +5,7 @@ use recadero_api::request::path::EndpointPath;
 use recadero_core::credentials::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
 use recadero_core::store::records::Endpoint;
 
-use crate::frame::page::{Breadcrumb, Page};
+use crate::layout::page::{Breadcrumb, Page};
 use crate::widgets::confirm::{Choice, Question};
 use crate::widgets::webhook_name::WebhookName;
 

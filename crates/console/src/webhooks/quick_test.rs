@@ -14,8 +14,8 @@ use super::enable::may_enable;
 use super::questions::endpoint_path;
 use super::test_event::{sample_type, summary};
 use crate::events::event::exchange::AttemptDetails;
-use crate::frame::flash::Flash;
-use crate::frame::page::Page;
+use crate::layout::flash::Flash;
+use crate::layout::page::Page;
 use crate::texts::Text;
 
 /// The number of the latest attempts among which the test is looked for.

@@ -12,7 +12,7 @@ use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::policy::QuotaScope;
 use recadero_core::store::records::{Endpoint, QuotaUse};
 
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::texts::Texts;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::webhook_name::WebhookName;

@@ -20,7 +20,7 @@ use super::missing::Missing;
 use super::quick_test::{Place, QuickTest};
 use super::state::State;
 use crate::events::attempt_summary::path_segment;
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::setup::accept_status::AcceptStatus;
 use crate::setup::chat::format_to_offer;
 use crate::texts::{Text, Texts};

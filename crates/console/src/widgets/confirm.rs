@@ -7,7 +7,7 @@ use askama::Template;
 use axum::response::Response;
 use recadero_api::audit;
 
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::figures::Figures;
 use crate::webhooks::quick_test::QuickTest;

@@ -5,7 +5,7 @@ use askama::filters::HtmlSafe;
 use recadero_core::clock::{HOUR_MS, rfc3339};
 use url::form_urlencoded;
 
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::texts::Text;
 
 /// The parameters of a list that give its period, or a position within it.

@@ -7,7 +7,7 @@ use recadero_api::request::fields;
 use recadero_core::settings::pace::Rate;
 
 use crate::access::form::FormData;
-use crate::frame::problem::explain;
+use crate::layout::problem::explain;
 use crate::texts::{Text, Texts};
 
 /// The values of the fields as they were entered.

@@ -9,7 +9,7 @@ use recadero_api::request::time;
 use recadero_api::{Code, Problem, ProblemReason};
 use recadero_core::clock::{HOUR_MS, rfc3339};
 
-use crate::frame::problem;
+use crate::layout::problem;
 
 /// The largest difference between a time zone and UTC, in minutes.
 const OFFSET_MAX: i64 = 14 * 60;

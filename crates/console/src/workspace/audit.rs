@@ -19,7 +19,7 @@ use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::reporting::audit::{ActorKind, AuditAction};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AuditRow};
 
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;

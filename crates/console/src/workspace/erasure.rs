@@ -16,7 +16,7 @@ use recadero_api::workspace::erasure::{Cursor, ErasureReceipt, STEPS_MAX};
 use recadero_api::{Problem, Service};
 
 use crate::access::form::FormData;
-use crate::frame::page::{Breadcrumb, Page, show, show_as};
+use crate::layout::page::{Breadcrumb, Page, show, show_as};
 use crate::texts::{Text, Texts};
 use crate::widgets::confirm::Question;
 use crate::widgets::timestamp::Timestamp;

@@ -12,7 +12,7 @@ use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
 use recadero_core::store::seek::Seek;
 
-use crate::frame::page::{Breadcrumb, Page, show};
+use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
 use crate::widgets::body::format_json;
 use crate::widgets::event_names::{self, Choice};

@@ -15,9 +15,9 @@ use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::policy::MailServer;
 
 use crate::access::form::FormData;
-use crate::frame::flash::Flash;
-use crate::frame::page::{Breadcrumb, Page, show_as};
-use crate::frame::problem::explain;
+use crate::layout::flash::Flash;
+use crate::layout::page::{Breadcrumb, Page, show_as};
+use crate::layout::problem::explain;
 use crate::texts::{Text, Texts};
 
 #[derive(Template)]

@@ -15,8 +15,8 @@ use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
 
 use crate::access::form::FormData;
-use crate::frame::flash::Flash;
-use crate::frame::page::{Breadcrumb, Page, show_as};
+use crate::layout::flash::Flash;
+use crate::layout::page::{Breadcrumb, Page, show_as};
 use crate::texts::Texts;
 use crate::widgets::rate::{RateFields, RateValues};
 

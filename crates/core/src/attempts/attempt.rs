@@ -118,9 +118,9 @@ pub struct Transport {
     /// How far a new connection got.
     #[doc(hidden)]
     pub reach: Reach,
-    /// How long the failed attempt has waited for controls after its end.
+    /// How long the failed attempt has waited for probes after its end.
     #[doc(hidden)]
-    pub control_time: Duration,
+    pub probe_time: Duration,
 }
 
 #[doc(hidden)]

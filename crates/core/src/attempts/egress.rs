@@ -1,13 +1,13 @@
 //! Tells an outage of our own network from the failure of a receiver.
 //!
 //! An attempt passes [stages](Stage) before the receiver has the request. A failure there only raises a suspicion. It is
-//! decided by *controls*: lookups or connections, without a request, to [witnesses].
+//! decided by *probes*: lookups or connections, without a request, to [witnesses].
 //!
-//! The failed attempt waits for the controls, because a counted failure cannot be taken back. Each process decides for
+//! The failed attempt waits for the probes, because a counted failure cannot be taken back. Each process decides for
 //! itself, since one node can be cut off alone.
 //!
 //! A resolver that has lost its upstream still answers from its cache, and the names that worked lately are the cached
-//! ones. So a control also asks for a random type of record. A random subdomain would do the same, but looks like an
+//! ones. So a probe also asks for a random type of record. A random subdomain would do the same, but looks like an
 //! attack, and resolvers with a list of allowed names refuse it. It is used only if the resolver refuses the type.
 //!
 //! The failure is the receiver's if two hosts pass, or if fewer than three fail. Otherwise it is ours, and the attempt
@@ -18,7 +18,7 @@
 //! Some cases cannot be decided:
 //!
 //! - Our outage counts against the receivers if it hits fewer than three known hosts, spares two, or ends before the
-//!   controls.
+//!   probes.
 //! - If it spares one host, or blocks only port 443, attempts are postponed for 24 hours and counted after that.
 //! - If our network loses connections at random, some failures are counted and others postponed.
 //! - Three dead receivers look like our outage if at most one comparable host works. A customer with three workspaces
@@ -30,7 +30,7 @@
 //! are down if they answer no query for 2 s. With `RECADERO_EGRESS_CONTROLS=false`, only these two are recognised, and
 //! every 407 counts.
 //!
-//! Rejected: a majority vote of the controls. Abandoned receivers never come back, so they can outvote the working ones
+//! Rejected: a majority vote of the probes. Abandoned receivers never come back, so they can outvote the working ones
 //! for ever.
 //!
 //! Rejected: pausing all deliveries. A wrong verdict would then cost everybody, while a postponed attempt costs only an
@@ -46,18 +46,18 @@ use std::time::Duration;
 
 use super::attempt::Shortage;
 
-/// For how long after controls have failed an attempt that begins is still excused. A network does not return for all
+/// For how long after probes have failed an attempt that begins is still excused. A network does not return for all
 /// hosts at once, and resolvers remember an error for some seconds.
 pub const EXCUSED_FOR: Duration = Duration::from_secs(10);
 
-/// For how long controls that have passed also decide for a host whose previous failure was its own. This bounds the
-/// controls that dead receivers cause.
+/// For how long probes that have passed also decide for a host whose previous failure was its own. This bounds the
+/// probes that dead receivers cause.
 const PASS_VALID_FOR: Duration = Duration::from_secs(5);
 
-/// For this long after an outage, or after a host that had failed has passed, a host must pass so many controls together.
+/// For this long after an outage, or after a host that had failed has passed, a host must pass so many probes together.
 /// A network that loses every second connection would otherwise seem to work half of the time.
 const WARY_FOR: Duration = Duration::from_secs(5 * 60);
-const WARY_CONTROLS: usize = 3;
+const WARY_PROBES: usize = 3;
 
 /// A step of an attempt before its request is sent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -153,7 +153,7 @@ pub enum Port {
     Other,
 }
 
-/// What a new connection or a control has found on its way to a host. Empty if an existing connection was used.
+/// What a new connection or a probe has found on its way to a host. Empty if an existing connection was used.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 pub struct Reach {
     /// Known once the host has addresses.
@@ -162,14 +162,14 @@ pub struct Reach {
     pub fault: Option<Fault>,
 }
 
-/// What may be broken on our side. Each suspicion has its own controls.
+/// What may be broken on our side. Each suspicion has its own probes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Suspicion {
     /// A stage, on the way to the hosts of a network.
     Stage(Stage, Option<Network>, Port),
     /// Our credentials for the proxy. Some proxies also answer 407 for a destination that they deny.
     ProxyCredentials,
-    /// The proxy or the name servers as a whole. The sender proves that by itself, and controls show how long it lasts.
+    /// The proxy or the name servers as a whole. The sender proves that by itself, and probes show how long it lasts.
     Server(Stage),
 }
 
@@ -184,7 +184,7 @@ impl Suspicion {
         }
     }
 
-    /// The stage up to which its controls go.
+    /// The stage up to which its probes go.
     pub fn stage(self) -> Stage {
         match self {
             Self::Stage(stage, ..) | Self::Server(stage) => stage,
@@ -215,58 +215,58 @@ pub enum Verdict {
 /// What is known about a suspicion. Times are monotonic.
 #[derive(Clone, Default, Debug)]
 pub struct Evidence {
-    /// When the last controls began, and what they found.
-    last_controls: Option<(Duration, Verdict)>,
+    /// When the last probes began, and what they found.
+    last_probes: Option<(Duration, Verdict)>,
     /// When the failure was last shown to be ours.
     confirmed_at: Option<Duration>,
-    /// When a host that had failed last passed a control.
+    /// When a host that had failed last passed a probe.
     recovered_at: Option<Duration>,
 }
 
 impl Evidence {
-    /// Takes in controls that began at `began_at` and have ended `now`.
+    /// Takes in probes that began at `began_at` and have ended `now`.
     pub fn record(&mut self, verdict: Verdict, began_at: Duration, now: Duration) {
-        self.last_controls = Some((began_at, verdict));
+        self.last_probes = Some((began_at, verdict));
         if verdict == Verdict::Ours {
             self.confirmed_at = Some(now);
         }
     }
 
-    /// Takes in that a host has passed a control after a failure.
+    /// Takes in that a host has passed a probe after a failure.
     pub fn record_recovery(&mut self, now: Duration) {
         self.recovered_at = Some(now);
     }
 
-    /// When the last controls began.
-    pub fn controlled_at(&self) -> Option<Duration> {
-        self.last_controls.map(|(at, _)| at)
+    /// When the last probes began.
+    pub fn probed_at(&self) -> Option<Duration> {
+        self.last_probes.map(|(at, _)| at)
     }
 
-    /// How many controls a host must pass at the same time.
-    pub fn controls_per_host(&self, now: Duration) -> usize {
-        if self.confirmed_at.max(self.recovered_at).is_some_and(|at| now <= at + WARY_FOR) { WARY_CONTROLS } else { 1 }
+    /// How many probes a host must pass at the same time.
+    pub fn probes_per_host(&self, now: Duration) -> usize {
+        if self.confirmed_at.max(self.recovered_at).is_some_and(|at| now <= at + WARY_FOR) { WARY_PROBES } else { 1 }
     }
 
-    /// The verdict on a failed attempt that began at `began_at`, or `None` if it needs fresh controls. `was_theirs` says
+    /// The verdict on a failed attempt that began at `began_at`, or `None` if it needs fresh probes. `was_theirs` says
     /// whether the previous failure of its host was counted.
     pub fn verdict(&self, began_at: Duration, was_theirs: bool) -> Option<Verdict> {
         if self.excuses(began_at) {
             return Some(Verdict::Ours);
         }
-        let (at, verdict) = self.last_controls?;
+        let (at, verdict) = self.last_probes?;
         let valid_for = if was_theirs { PASS_VALID_FOR } else { Duration::ZERO };
         (verdict != Verdict::Mixed && began_at <= at + valid_for).then_some(verdict)
     }
 
-    /// Whether an attempt that cannot wait for its verdict is postponed. It is counted only if the last controls, which
+    /// Whether an attempt that cannot wait for its verdict is postponed. It is counted only if the last probes, which
     /// must be recent, would have counted it too.
     pub fn is_in_doubt(&self, now: Duration) -> bool {
-        !matches!(self.last_controls, Some((at, Verdict::Theirs | Verdict::NoEvidence)) if now <= at + EXCUSED_FOR)
+        !matches!(self.last_probes, Some((at, Verdict::Theirs | Verdict::NoEvidence)) if now <= at + EXCUSED_FOR)
     }
 
-    /// Whether there is an outage: it was confirmed lately, and no controls have passed since.
+    /// Whether there is an outage: it was confirmed lately, and no probes have passed since.
     pub fn is_outage(&self, now: Duration) -> bool {
-        self.excuses(now) && !matches!(self.last_controls, Some((_, Verdict::Theirs)))
+        self.excuses(now) && !matches!(self.last_probes, Some((_, Verdict::Theirs)))
     }
 
     fn excuses(&self, began_at: Duration) -> bool {

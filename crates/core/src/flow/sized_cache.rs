@@ -11,7 +11,7 @@ use std::hash::Hash;
 
 use lru::LruCache;
 
-/// When it is full, the entries that were used least recently give way. The newest one always stays.
+/// When it is full, the entries that were used least recently are evicted. The newest one always stays.
 pub struct SizedCache<K: Hash + Eq, V> {
     entries: LruCache<K, (V, usize)>,
     bytes: usize,

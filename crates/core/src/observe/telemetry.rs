@@ -265,7 +265,7 @@ pub enum TelemetryEvent<'a> {
     /// The outages of this deliverer's egress. Empty once they have ended.
     #[doc(hidden)]
     EgressOutages { faults: &'a [Fault] },
-    /// A poll of all partitions has passed over this many, because they are damaged or their node is down.
+    /// A poll of all partitions has skipped this many, because they are damaged or their node is down.
     #[doc(hidden)]
     PartitionsPolled { failed: usize },
     /// A waiting event left its lane without an attempt.
@@ -355,7 +355,7 @@ pub enum TelemetryEvent<'a> {
     },
     /// A failover or a crash has undone the last writes, of about so many seconds.
     #[doc(hidden)]
-    DataSetBack { seconds: u64, jumping_partitions: usize },
+    WritesLost { seconds: u64, jumping_partitions: usize },
     /// The processes that use the store, as a heartbeat has found them.
     Census { census: Census },
     /// Rows were left out of a list, because they have a reason, an action or a channel that this release does not know.
@@ -366,7 +366,7 @@ pub enum TelemetryEvent<'a> {
     ClockStepped { partition: Partition, step_ms: i64 },
     /// Stored waits in a partition were longer than any that the configuration allows, and were shortened.
     WaitsShortened { partition: Partition },
-    /// Whether the gauges of backlogs, endpoints and memory lack a part of the store that was passed over.
+    /// Whether the gauges of backlogs, endpoints and memory lack a part of the store that was skipped.
     Gauges { is_incomplete: bool },
     /// Events were acknowledged as unmatched while the store had no workspace at all. With 0 events, it has one again.
     NoWorkspaces { events: u64 },

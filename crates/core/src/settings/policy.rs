@@ -38,7 +38,7 @@ pub struct Policy {
     pub recover_by_default: bool,
     /// Whether events are sent slowly at first after an endpoint was enabled.
     pub gentle_enable: bool,
-    /// Whether controls decide if a failure before the request is an outage of our own network.
+    /// Whether probes decide if a failure before the request is an outage of our own network.
     pub egress_controls: bool,
     /// Whether a new URL must answer a challenge before it gets events.
     pub verify_urls: bool,

@@ -20,7 +20,7 @@ use crate::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 pub const ERASURE_DEADLINE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// Reads the archive, and what waits for it in the journal. Whatever is erased or has exceeded its retention is left out, and
-/// damaged files are passed over.
+/// damaged files are skipped.
 #[async_trait]
 pub trait Archive: Send + Sync {
     /// The number of partitions of its store.
@@ -119,7 +119,7 @@ pub struct AttemptQuery<'a> {
     pub index: Option<AttemptIndex>,
     /// Any further condition.
     pub matches: &'a (dyn Fn(&Attempt) -> bool + Sync),
-    /// The maximum number of rows, apart from those that share the last one's number after a setback.
+    /// The maximum number of rows, apart from those that share the last one's number after lost writes.
     pub limit: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Work that covers many workspaces passes over the parts of the store that fail.
+//! Work that covers many workspaces skips the parts of the store that fail.
 //!
 //! A part is *damaged* if the store refuses it, for example because a key has the wrong type or a record cannot be read.
 //! It is *unreachable* if its node of a Cluster is down. Either is reported, and the result says that it is incomplete.
@@ -29,12 +29,12 @@ use crate::observe::telemetry::{Telemetry, TelemetryEvent};
 #[allow(missing_docs, reason = "the names say it")]
 pub struct Readable<T> {
     pub found: T,
-    /// Whether a part was passed over.
+    /// Whether a part was skipped.
     pub is_incomplete: bool,
 }
 
 impl<T> Readable<T> {
-    /// A result for which nothing was passed over.
+    /// A result for which nothing was skipped.
     pub fn complete(found: T) -> Self {
         Self { found, is_incomplete: false }
     }
@@ -48,7 +48,7 @@ impl<T> Readable<T> {
     }
 }
 
-/// Reports the parts that one piece of work passes over, and remembers whether there were any.
+/// Reports the parts that one piece of work skips, and remembers whether there were any.
 pub struct Omissions {
     telemetry: Telemetry,
     /// Names the work in the log, such as `maintenance` or `search`.
@@ -62,7 +62,7 @@ impl Omissions {
         Self { telemetry: telemetry.clone(), work, is_incomplete: AtomicBool::new(false) }
     }
 
-    /// Reports that a part is passed over.
+    /// Reports that a part is skipped.
     pub fn add(&self, part: &StorePart, error: &StoreError) {
         self.telemetry.emit(&TelemetryEvent::PassedOver { work: self.work, part, error });
         self.include(true);
@@ -79,12 +79,12 @@ impl Omissions {
         readable.found
     }
 
-    /// Returns the value, or passes over the part after any error.
+    /// Returns the value, or skips the part after any error.
     pub fn unless_failed<T>(&self, result: Result<T>, part: impl FnOnce() -> StorePart) -> Option<T> {
         result.inspect_err(|error| self.add(&part(), error)).ok()
     }
 
-    /// Returns the value, or passes over the part if it is damaged. Other errors are not the part's own, and end the work.
+    /// Returns the value, or skips the part if it is damaged. Other errors are not the part's own, and end the work.
     pub fn unless_damaged<T>(&self, result: Result<T>, part: impl FnOnce() -> StorePart) -> Result<Option<T>> {
         match result {
             Ok(_) | Err(StoreError::Refused(_)) => Ok(self.unless_failed(result, part)),
@@ -118,7 +118,7 @@ impl Omissions {
         endpoints
     }
 
-    /// Whether anything was passed over.
+    /// Whether anything was skipped.
     pub fn is_incomplete(&self) -> bool {
         self.is_incomplete.load(Ordering::Relaxed)
     }

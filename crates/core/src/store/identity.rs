@@ -7,13 +7,13 @@
 //!
 //! Data that never had a workspace is not worth a mark, and yields to any other.
 //!
-//! A *setback* is less than a loss: a failover or a crash has undone the last writes. Work goes on, but if those writes
+//! *Lost writes* are less than lost data: a failover or a crash has undone the last writes. Work goes on, but if those writes
 //! have given out [numbers](Appends), the partition's sequence numbers jump first.
 //!
 //! The first jump adds many billions. Each later one adds up to 10,000 for every second since the previous jump.
 //!
 //! While data is marked, a workspace token can publish only at a process that has checked that workspace's tokens
-//! before. Others cannot know whether it was revoked, and answer 503. A setback leaves tokens valid. If it has undone a
+//! before. Others cannot know whether it was revoked, and answer 503. Lost writes leave tokens valid. If they include a
 //! revocation, processes that saw the revocation refuse the new tokens of other processes until it is repeated.
 //!
 //! Rejected:
@@ -22,10 +22,10 @@
 //! - Comparing times. The store's clock can step.
 
 /// How many seconds of writes a server may lack after a restart. A power failure costs it about one.
-pub const SETBACK_MAX_S: u64 = 5;
+pub const LOST_WRITES_MAX_S: u64 = 5;
 
-/// A setback of so many seconds is reported even if it has undone no append. One can be a single late write of the age.
-pub const SETBACK_REPORTED_S: u64 = 2;
+/// Lost writes of so many seconds are reported even if they include no append. One second can be a single late write of the age.
+pub const LOST_WRITES_REPORTED_S: u64 = 2;
 
 /// The identity of data that a process has never seen, and that no partition has.
 pub const UNKNOWN_IDENTITY: u64 = 0;
@@ -46,7 +46,7 @@ pub struct Stamp {
 pub struct Appends {
     /// The count.
     pub all: u64,
-    /// The count at the last append of this process. After a setback, others can raise `all` again before it looks.
+    /// The count at the last append of this process. After lost writes, others can raise `all` again before it looks.
     pub own: u64,
 }
 
@@ -72,7 +72,7 @@ impl Stamp {
 
     /// The lowest age that the same data can have after a restart of its server.
     pub fn age_min_s(self) -> u64 {
-        self.age_s.saturating_sub(SETBACK_MAX_S)
+        self.age_s.saturating_sub(LOST_WRITES_MAX_S)
     }
 }
 

@@ -28,7 +28,7 @@ use std::ops::Range;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
-pub use self::cuts::{SAMPLED_RECORDS, give_way};
+pub use self::cuts::{SAMPLED_RECORDS, evict_records};
 pub use self::link::{ArchiveLink, LinkState};
 use super::history::PastEvent;
 use super::queued_event::QueuedEvent;
@@ -286,8 +286,8 @@ pub struct JournalStatus {
     pub earlier_gap: Option<Gap>,
     /// As in [`JournalPart`].
     pub position: u64,
-    /// When the partition was last set back or adopted, or 0. The archive can have earlier records that the store lacks.
-    pub set_back_ms: u64,
+    /// When the partition last lost writes or was adopted, or 0. The archive can have earlier records that the store lacks.
+    pub writes_lost_ms: u64,
     /// How often it was trimmed. The archive has a new file when this changes.
     pub trims: u64,
     /// When the last pass began that has removed erased data from the partition's files, or 0.

@@ -42,7 +42,7 @@ pub trait MaintenanceStore: Send + Sync {
     ///   to one lease. If a rate's tokens reach too far ahead, its lanes ask again.
     /// - Failures at a later time leave the error quota, and warnings at a later time count as given now.
     ///
-    /// An endpoint or workspace that is damaged is [passed over](super::damage).
+    /// An endpoint or workspace that is damaged is [skipped](super::damage).
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep>;
 
     /// Performs one bounded step of the same work, but only where something is due. An idle endpoint costs nothing. Steps
@@ -78,7 +78,7 @@ pub trait MaintenanceStore: Send + Sync {
     }
 
     /// Measures the borrowers of partitions, and returns them in order. An endpoint that is found within its plain limits
-    /// stops being one. What is damaged is passed over.
+    /// stops being one. What is damaged is skipped.
     #[doc(hidden)]
     async fn borrowers(&self, _partitions: &[Partition]) -> Result<Vec<Borrower>> {
         Ok(Vec::new())
@@ -167,7 +167,7 @@ pub struct MaintenanceStep {
     pub ids_bytes: u64,
     /// The workspaces of this step that have an endpoint, and a plan with webhooks.
     pub served_workspaces: BTreeSet<WorkspaceId>,
-    /// Whether something was passed over. The other values leave it out.
+    /// Whether something was skipped. The other values leave it out.
     pub is_incomplete: bool,
     /// By how many milliseconds the store's clock has stepped since the last round, if it has. Negative if it went back.
     pub clock_step_ms: Option<i64>,

@@ -43,7 +43,7 @@ pub trait MembershipStore: Send + Sync {
         false
     }
 
-    /// Checks the data again and again, until [`Self::is_data_lost`] is no longer `is_lost`, or the data is set back.
+    /// Checks the data again and again, until [`Self::is_data_lost`] is no longer `is_lost`, or writes are lost.
     /// Whatever the caller has cached
     /// from the store is invalid when this returns.
     async fn watch_data(&self, is_lost: bool) {

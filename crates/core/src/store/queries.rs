@@ -42,7 +42,7 @@ pub trait QueryStore: Send + Sync {
     async fn workspaces(&self, seek: Seek<&WorkspaceId>, query: Option<&str>, limit: usize)
     -> Result<Vec<WorkspaceId>>;
 
-    /// Like [`Self::workspaces`], but [passes over](super::damage) partitions that fail.
+    /// Like [`Self::workspaces`], but [skips](super::damage) partitions that fail.
     async fn readable_workspaces(
         &self,
         seek: Seek<&WorkspaceId>,
@@ -60,7 +60,7 @@ pub trait QueryStore: Send + Sync {
     /// reads the configurations of all endpoints.
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>>;
 
-    /// Like [`Self::find_endpoints`], but passes over the parts of the store that fail.
+    /// Like [`Self::find_endpoints`], but skips the parts of the store that fail.
     async fn find_readable_endpoints(
         &self,
         text: &str,
@@ -78,7 +78,7 @@ pub trait QueryStore: Send + Sync {
     /// Finds the workspaces that received an event with this id within the dedupe window, in no particular order.
     async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>>;
 
-    /// Like [`Self::find_event`], but passes over partitions that fail.
+    /// Like [`Self::find_event`], but skips partitions that fail.
     async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
         self.find_event(event).await.map(Readable::complete)
     }

@@ -1,4 +1,4 @@
-//! Decides suspicions, and keeps the verdicts. All requests of a process that wait for a verdict share its controls.
+//! Decides suspicions, and keeps the verdicts. All requests of a process that wait for a verdict share its probes.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -23,8 +23,8 @@ use tokio::time::{sleep, timeout};
 use super::round::Round;
 use super::stored_witnesses::{StoredWitnesses, witness_of};
 
-/// The shortest time between the controls for one suspicion.
-const CONTROL_INTERVAL_MIN: Duration = Duration::from_secs(1);
+/// The shortest time between the probes for one suspicion.
+const PROBE_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 /// How long a failed attempt waits for its verdict. Its lease lasts at least six seconds longer than the attempt.
 const VERDICT_WAIT_MAX: Duration = Duration::from_secs(4);
@@ -42,7 +42,7 @@ const SEARCHED_SUSPECTS_MAX: usize = 8;
 /// How many origins that have raised a suspicion are remembered.
 const SUSPECTS_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 
-/// For how long a host whose failure was counted needs no fresh controls for each further one.
+/// For how long a host whose failure was counted needs no fresh probes for each further one.
 const COUNTED_FOR: Duration = Duration::from_secs(120);
 
 /// A proxy denies a destination if it answers 407 to so many further tunnels. Behind a balancer, only some proxies may
@@ -55,7 +55,7 @@ pub struct Outage {
     pub fault: Fault,
     /// The fault in words. `None` if the sender has found it, which writes its own line to the log.
     pub detail: Option<String>,
-    /// The workspaces whose witness hosts have failed the last controls.
+    /// The workspaces whose witness hosts have failed the last probes.
     pub witnesses: Vec<WorkspaceId>,
     /// The hosts that have passed them.
     pub spared: Vec<Origin>,
@@ -84,8 +84,8 @@ struct Case {
     /// How the last outage began. An alert would start anew if its labels changed.
     outage: Option<Outage>,
     searched_at: Option<Duration>,
-    /// Held during controls.
-    controlling: Arc<tokio::sync::Mutex<()>>,
+    /// Held during probes.
+    probing: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Judge {
@@ -133,8 +133,8 @@ impl Judge {
         let verdict_of = move |evidence: &Evidence| evidence.verdict(began_at, was_theirs);
         let deciding = async {
             if verdict_of(&self.evidence(suspicion)).is_none() {
-                // In a task, because other attempts need these controls even if this one stops waiting.
-                let _ = tokio::spawn(self.clone().control_if(suspicion, move |it| verdict_of(it).is_none())).await;
+                // In a task, because other attempts need these probes even if this one stops waiting.
+                let _ = tokio::spawn(self.clone().probe_if(suspicion, move |it| verdict_of(it).is_none())).await;
             }
             match verdict_of(&self.evidence(suspicion)) {
                 Some(Verdict::Ours) => true,
@@ -164,7 +164,7 @@ impl Judge {
         present.filter_map(|(suspicion, case)| Some((*suspicion, case.outage.clone()?))).collect()
     }
 
-    /// Whether there are outages, and the host of an endpoint has passed the last controls of all.
+    /// Whether there are outages, and the host of an endpoint has passed the last probes of all.
     pub fn is_spared(&self, lease: &Lease) -> bool {
         let outages = self.outages();
         let Some(witness) = witness_of(&lease.lane.workspace, &lease.config) else { return false };
@@ -173,23 +173,23 @@ impl Judge {
 
     /// Finds out whether the present outages still last.
     pub async fn review(self: &Arc<Self>) {
-        join_all(self.outages().into_keys().map(|suspicion| self.clone().control_if(suspicion, |_| true))).await;
+        join_all(self.outages().into_keys().map(|suspicion| self.clone().probe_if(suspicion, |_| true))).await;
     }
 
     async fn is_denied(&self, host: &Witness) -> bool {
-        let controls = join_all((0..DENIALS_NEEDED).map(|_| self.sender.control(host, Stage::Tunnel))).await;
-        controls.into_iter().flatten().all(|(reach, _)| reach.fault.is_some())
+        let probes = join_all((0..DENIALS_NEEDED).map(|_| self.sender.probe(host, Stage::Tunnel))).await;
+        probes.into_iter().flatten().all(|(reach, _)| reach.fault.is_some())
     }
 
-    /// Waits for controls in progress, and makes new ones if they are still needed.
-    async fn control_if(self: Arc<Self>, suspicion: Suspicion, is_needed: impl Fn(&Evidence) -> bool) {
-        let controlling = self.with_case(suspicion, |case| case.controlling.clone());
-        let _controlling = controlling.lock().await;
+    /// Waits for probes in progress, and makes new ones if they are still needed.
+    async fn probe_if(self: Arc<Self>, suspicion: Suspicion, is_needed: impl Fn(&Evidence) -> bool) {
+        let probing = self.with_case(suspicion, |case| case.probing.clone());
+        let _probing = probing.lock().await;
         if !is_needed(&self.evidence(suspicion)) {
             return;
         }
         let mut began_at = self.await_interval(suspicion).await;
-        let results = self.control(suspicion, began_at).await;
+        let results = self.probe(suspicion, began_at).await;
         if results.has_recovery(suspicion.stage()) {
             self.with_case(suspicion, |case| case.evidence.record_recovery(began_at));
         }
@@ -208,16 +208,16 @@ impl Judge {
         self.record(suspicion, verdict, outage_of(results), began_at);
     }
 
-    /// Waits until the next controls may begin, and returns that time.
+    /// Waits until the next probes may begin, and returns that time.
     async fn await_interval(&self, suspicion: Suspicion) -> Duration {
-        if let Some(last_at) = self.evidence(suspicion).controlled_at() {
-            sleep((last_at + CONTROL_INTERVAL_MIN).saturating_sub(self.clock.monotonic())).await;
+        if let Some(last_at) = self.evidence(suspicion).probed_at() {
+            sleep((last_at + PROBE_INTERVAL_MIN).saturating_sub(self.clock.monotonic())).await;
         }
         self.clock.monotonic()
     }
 
     /// Asks the hosts that passed last. Unless they pass again, it looks for more witnesses, and asks the whole panel.
-    async fn control(self: &Arc<Self>, suspicion: Suspicion, now: Duration) -> Results {
+    async fn probe(self: &Arc<Self>, suspicion: Suspicion, now: Duration) -> Results {
         let reads_store = self.with_case(suspicion, |case| {
             !case.evidence.is_outage(now) || case.searched_at.is_none_or(|at| now >= at + SEARCH_INTERVAL)
         });

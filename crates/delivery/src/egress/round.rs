@@ -1,4 +1,4 @@
-//! One round of controls for a suspicion.
+//! One round of probes for a suspicion.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,26 +6,26 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use recadero_core::attempts::egress::witnesses::{FailedControl, KnownWitness, Results};
+use recadero_core::attempts::egress::witnesses::{FailedProbe, KnownWitness, Results};
 use recadero_core::attempts::egress::{Reach, Suspicion};
 use tokio::task::JoinHandle;
 
 use super::Judge;
 
-/// How long a control waits for the store to say whether its endpoint still exists.
+/// How long a probe waits for the store to say whether its endpoint still exists.
 const REFRESH_TIME_MAX: Duration = Duration::from_millis(500);
 
-/// A witness, how far its control got, and the fault in words.
-type Control = (KnownWitness, Reach, String);
+/// A witness, how far its probe got, and the fault in words.
+type Probe = (KnownWitness, Reach, String);
 
 pub struct Round {
     judge: Arc<Judge>,
     suspicion: Suspicion,
-    /// Whether each witness is compared with the store before its control.
+    /// Whether each witness is compared with the store before its probe.
     reads_store: bool,
     asked: Vec<KnownWitness>,
-    /// Tasks, so that a control ends in order even if the verdict does not wait for it.
-    running: FuturesUnordered<JoinHandle<Option<Control>>>,
+    /// Tasks, so that a probe ends in order even if the verdict does not wait for it.
+    running: FuturesUnordered<JoinHandle<Option<Probe>>>,
     pub results: Results,
 }
 
@@ -35,42 +35,37 @@ impl Round {
         Self { judge, suspicion, reads_store, asked: Vec::new(), running, results: Results::default() }
     }
 
-    /// Starts the controls to those witnesses that have had none in this round.
+    /// Starts the probes to those witnesses that have had none in this round.
     pub fn ask(&mut self, witnesses: Vec<KnownWitness>) {
         for known in witnesses {
             if !self.asked.iter().any(|asked| asked.is_of(&known.witness.workspace, &known.endpoint)) {
                 self.asked.push(known.clone());
-                self.running.push(tokio::spawn(control(self.judge.clone(), known, self.suspicion, self.reads_store)));
+                self.running.push(tokio::spawn(probe(self.judge.clone(), known, self.suspicion, self.reads_store)));
             }
         }
     }
 
-    /// Waits for the controls that are running. It can be cancelled.
+    /// Waits for the probes that are running. It can be cancelled.
     pub async fn finish(&mut self) {
         while let Some(ended) = self.running.next().await {
             let Ok(Some((known, reach, detail))) = ended else { continue };
             match reach.fault {
                 _ if !self.suspicion.concerns(reach.network) => {}
-                Some(fault) => self.results.failed.push(FailedControl { known, fault, detail }),
+                Some(fault) => self.results.failed.push(FailedProbe { known, fault, detail }),
                 None => self.results.passed.push(known),
             }
         }
     }
 }
 
-async fn control(
-    judge: Arc<Judge>,
-    mut known: KnownWitness,
-    suspicion: Suspicion,
-    reads_store: bool,
-) -> Option<Control> {
+async fn probe(judge: Arc<Judge>, mut known: KnownWitness, suspicion: Suspicion, reads_store: bool) -> Option<Probe> {
     if reads_store {
         let _ = tokio::time::timeout(REFRESH_TIME_MAX, judge.witnesses.refresh(&known)).await;
         known = judge.witnesses.known().get(&known.witness.workspace, &known.endpoint)?.clone();
     }
-    let count = judge.evidence(suspicion).controls_per_host(judge.clock.monotonic());
-    let controls = join_all((0..count).map(|_| judge.sender.control(&known.witness, suspicion.stage()))).await;
-    let (reach, detail) = controls.into_iter().flatten().max_by_key(|(reach, _)| reach.fault.is_some())?;
+    let count = judge.evidence(suspicion).probes_per_host(judge.clock.monotonic());
+    let probes = join_all((0..count).map(|_| judge.sender.probe(&known.witness, suspicion.stage()))).await;
+    let (reach, detail) = probes.into_iter().flatten().max_by_key(|(reach, _)| reach.fault.is_some())?;
     let origin = &known.witness.origin;
     let now_ms = judge.clock.unix_ms();
     match reach.fault {

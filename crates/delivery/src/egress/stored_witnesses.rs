@@ -20,7 +20,7 @@ const WORKSPACES_PER_STEP: usize = 32;
 const ENDPOINTS_MAX: usize = 8;
 
 /// A host that none of so many attempts has reached is no witness. An outage can have caused fewer failures before any process
-/// made controls.
+/// made probes.
 const ATTEMPTS_MAX: usize = 32;
 
 /// The witnesses of a process. If the store fails, they stay as they are.

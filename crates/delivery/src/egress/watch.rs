@@ -3,7 +3,7 @@
 //! A deliverer that is cut off says so in the store. While another one has not, it stands aside. If all have, each keeps its
 //! partitions, and serves whom it can reach.
 //!
-//! An outage ends when its controls pass, or when no deliverer has a postponed lane.
+//! An outage ends when its probes pass, or when no deliverer has a postponed lane.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,10 +19,10 @@ use super::judge::{Judge, Outage};
 use crate::components::Components;
 use crate::worker::WorkerContext;
 
-/// The pause between the controls of an outage.
+/// The pause between the probes of an outage.
 const REVIEW_PAUSE: Duration = Duration::from_secs(2);
 
-/// How long the store keeps what a deliverer has said. It outlasts a pause and the controls.
+/// How long the store keeps what a deliverer has said. It outlasts a pause and the probes.
 const ANNOUNCED_FOR: Duration = Duration::from_secs(10);
 
 /// How long the store remembers the minutes of an outage. A notice is retried for as long.

@@ -204,7 +204,7 @@ impl Lender {
                         }
                     }
                     Err(error @ StoreError::Unavailable(_)) => outage = Some(error),
-                    Err(error) => self.pass_over(borrower, &error),
+                    Err(error) => self.skip(borrower, &error),
                 }
             }
             if let Some(error) = outage.take() {
@@ -225,7 +225,7 @@ impl Lender {
         self.members.is_mine(node.first_partition())
     }
 
-    fn pass_over(&self, borrower: &Borrower, error: &StoreError) {
+    fn skip(&self, borrower: &Borrower, error: &StoreError) {
         let Borrower { workspace, endpoint, bytes, .. } = borrower.clone();
         let candidate = EvictionCandidate { bytes, workspace, endpoint };
         report_failure(&self.components, Failed::Endpoint(&candidate), error);

@@ -1,4 +1,4 @@
-//! The way to the receivers, which attempts and controls take alike. A receiver that is reached answers 200.
+//! The way to the receivers, which attempts and probes take alike. A receiver that is reached answers 200.
 //!
 //! Each request needs a new connection, and none is dialled a second time, so the verdict gets no help from the sender.
 
@@ -32,10 +32,10 @@ pub struct Host {
     pub fault: Option<Fault>,
     /// Whether our outage leaves it out.
     pub is_spared: bool,
-    /// Whether our outage leaves out its attempts, but not its controls.
+    /// Whether our outage leaves out its attempts, but not its probes.
     pub is_cached: bool,
     pub attempts: Vec<Instant>,
-    pub controls: usize,
+    pub probes: usize,
     pub deliveries: usize,
 }
 
@@ -43,7 +43,7 @@ pub struct State {
     pub hosts: BTreeMap<String, Host>,
     /// Our own fault, and the share of the connections that it hits.
     pub outage: Option<(Fault, f64)>,
-    pub control_delay: Duration,
+    pub probe_delay: Duration,
     random: StdRng,
 }
 
@@ -58,12 +58,7 @@ pub struct Network(Mutex<State>);
 impl Network {
     pub fn new(seed: u64) -> Arc<Self> {
         let random = StdRng::seed_from_u64(seed);
-        Arc::new(Self(Mutex::new(State {
-            hosts: BTreeMap::new(),
-            outage: None,
-            control_delay: Duration::ZERO,
-            random,
-        })))
+        Arc::new(Self(Mutex::new(State { hosts: BTreeMap::new(), outage: None, probe_delay: Duration::ZERO, random })))
     }
 
     pub fn state(&self) -> MutexGuard<'_, State> {
@@ -103,10 +98,10 @@ impl Sender for Network {
         Ok(attempted)
     }
 
-    async fn control(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
+    async fn probe(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
         let name = witness.origin.url().host_str()?;
-        self.state().host(name).controls += 1;
-        let delay = self.state().control_delay;
+        self.state().host(name).probes += 1;
+        let delay = self.state().probe_delay;
         sleep(delay).await;
         Some((reach(self.fault(name, stage, stage != Stage::Lookup), Duration::from_secs(2)).await, String::new()))
     }

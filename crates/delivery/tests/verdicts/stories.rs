@@ -42,8 +42,8 @@ fn deliveries(installation: &Installation) -> usize {
     installation.network.state().hosts.values().map(|host| host.deliveries).sum()
 }
 
-fn controls(installation: &Installation, customers: &[Customer]) -> usize {
-    customers.iter().map(|customer| installation.network.state().host(&customer.host).controls).sum()
+fn probes(installation: &Installation, customers: &[Customer]) -> usize {
+    customers.iter().map(|customer| installation.network.state().host(&customer.host).probes).sum()
 }
 
 #[tokio::test(start_paused = true)]
@@ -65,7 +65,7 @@ async fn abandoned_endpoints_do_not_keep_a_dead_receiver_enabled() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_host_of_a_deleted_endpoint_gets_no_control() {
+async fn the_host_of_a_deleted_endpoint_gets_no_probe() {
     let installation = start(Policy::default(), 1).await;
     for customer in served(&installation, "working", 3, 3).await {
         assert!(installation.press_test(&customer).await);
@@ -82,7 +82,7 @@ async fn the_host_of_a_deleted_endpoint_gets_no_control() {
         assert!(installation.press_test(&typo[0]).await, "test {number}");
         wait(6).await;
     }
-    assert_eq!(controls(&installation, &deleted), 0);
+    assert_eq!(probes(&installation, &deleted), 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -103,10 +103,10 @@ async fn beside_one_working_host_receivers_that_die_one_by_one_are_disabled() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_retry_delay_counts_from_the_end_of_the_attempt_even_if_controls_are_slow() {
+async fn a_retry_delay_counts_from_the_end_of_the_attempt_even_if_probes_are_slow() {
     let installation = start(Policy::default(), 1).await;
     let customers = served(&installation, "host", 4, 4).await;
-    installation.network.state().control_delay = Duration::from_millis(1_600);
+    installation.network.state().probe_delay = Duration::from_millis(1_600);
     kill(&installation, &customers[..1], REFUSED);
     publish(&installation, &customers[..1]).await;
     wait(200).await;
@@ -115,13 +115,13 @@ async fn a_retry_delay_counts_from_the_end_of_the_attempt_even_if_controls_are_s
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_receiver_causes_two_controls_for_each_attempt() {
+async fn a_dead_receiver_causes_two_probes_for_each_attempt() {
     let installation = start(Policy::default(), 1).await;
     let customers = served(&installation, "host", 20, 20).await;
     kill(&installation, &customers[..1], REFUSED);
     publish(&installation, &customers[..1]).await;
     wait(200).await;
-    assert_eq!(controls(&installation, &customers), 2 * 4);
+    assert_eq!(probes(&installation, &customers), 2 * 4);
 }
 
 #[tokio::test(start_paused = true)]

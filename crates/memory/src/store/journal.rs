@@ -63,7 +63,7 @@ impl JournalStore for MemoryStore {
                 gap_of: journal.gap_of.clone(),
                 earlier_gap: journal.earlier_gap,
                 position: journal.position,
-                set_back_ms: 0,
+                writes_lost_ms: 0,
                 trims: journal.trims,
                 cleaned_ms: journal.cleaned_ms,
                 expired_ms: journal.expired_ms,

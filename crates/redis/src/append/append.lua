@@ -71,7 +71,7 @@ if refusal then return refusal end
 -- What waits to be written: the lanes with new events, in the order of their first ones; fields of `bodies` and of
 -- `body_uses`; and elements of the journal.
 local pushed, new_bodies, new_uses, unwritten = {}, {}, {}, {}
-local permits_left, pre_leases, configs, ready, unusual = args.permits, {}, {}, {}, {}
+local permits_left, pre_leases, configs, ready, off_fast_path = args.permits, {}, {}, {}, {}
 local lease_end_text = decimal(now + policy.lease_ms)
 local entitled_by_plan = {}
 
@@ -110,14 +110,14 @@ local function record_after_push(target, due)
   local endpoint, record = target.endpoint, target.record
   local state, pool, waiting_events, waiting_bytes, kept_events =
     fields_of_lane(record, 'state pool waiting_events waiting_bytes kept_events')
-  local is_usual = pool == HEALTHY and endpoint.generations <= 1 and waiting_events == 0 and target.length == 2 * kept_events
+  local fits_fast_path = pool == HEALTHY and endpoint.generations <= 1 and waiting_events == 0 and target.length == 2 * kept_events
   waiting_events, waiting_bytes = waiting_events + #target.elements / 2, waiting_bytes + target.bytes
   if state == HELD or pool == SUSPECT or endpoint.workspace.deletes_payloads then request_visit(endpoint) end
   if state ~= IDLE and target.length >= 2 * kept_events then
     return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes})
   end
-  if not is_usual then
-    unusual[#unusual + 1] = target.place_at
+  if not fits_fast_path then
+    off_fast_path[#off_fast_path + 1] = target.place_at
     -- If somebody has shortened the list, the new events must not pass for kept ones.
     kept_events = math.min(kept_events, math.floor(target.length / 2))
     return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes, kept_events = kept_events})
@@ -342,13 +342,13 @@ local reply = append_reply{
   outcomes = table.concat(outcomes), now_ms = now_text, ready = ready, pre_leases = table.concat(pre_leases),
   configs = configs, beyond_limits = beyond_limits, routings = routings, stored_parts = stored_parts, appends = appends,
 }
-if #unusual == 0 and #to_count == 0 then return reply end
+if #off_fast_path == 0 and #to_count == 0 then return reply end
 
 -- 4. The rest. Redis creates the functions of these files only if it gets here.
 --@include scripts/places lanes/backlog
 
 -- Idle lanes that are suspect, whose lists somebody has changed, or that wait for an older generation.
-for _, place_at in ipairs(unusual) do
+for _, place_at in ipairs(off_fast_path) do
   local lane = load_lane(place_at)
   if lane.state == IDLE then
     if not is_complete(lane) then recount(lane) end

@@ -209,7 +209,7 @@ local function record_requeued(endpoint, earlier_seq, seq, event)
   journal_of_endpoint(endpoint, 'r ', make_requeued(earlier_seq, seq, event.event_type, event.id))
 end
 
--- Returns the first event of a lane that can be dropped, or nil. Events that were leased are passed over, unless
+-- Returns the first event of a lane that can be dropped, or nil. Events that were leased are skipped, unless
 -- `can_drop_leased` says otherwise.
 local function first_droppable(lane, can_drop_leased)
   local is_head = lane.attempt == NO_ATTEMPT or can_drop_leased(lane)

@@ -5,8 +5,8 @@
 -- replaces                   the identities that adoptions have replaced, the latest first, each followed by a space
 -- lost                       the mark, as the record `stamp`
 -- appended.<n>               `appends` at the last append of a process with this random number
--- jumped_to, is_jumping      `appends` after the last setback; whether some numbers still have to jump
--- set_back_ms                when the data was last set back or adopted
+-- jumped_to, is_jumping      `appends` after writes were last lost; whether some numbers still have to jump
+-- set_back_ms                when the data last lost writes or was adopted
 --@include scripts/time
 
 -- `Appends::own` from the fields of the process and `jumped_to`.

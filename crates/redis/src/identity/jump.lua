@@ -1,4 +1,4 @@
--- Lets the sequence numbers of some endpoints jump after a setback, once however many processes do it.
+-- Lets the sequence numbers of some endpoints jump after lost writes, once however many processes do it.
 --
 --@flags allow-oom
 --@keys partition key

@@ -22,7 +22,7 @@ declare_scripts! {
         /// Marks these for an adoption, and ends the tokens of their workspaces.
         holds: Vec<Key>,
         releases: Vec<Release>,
-        setbacks: Vec<Setback>,
+        lost_writes: Vec<LostWrites>,
         ended_jumps: Vec<EndedJump>,
         /// Raises the ages of these, once in a second.
         ages: Vec<Key>,
@@ -63,8 +63,8 @@ arguments! {
         archived_ms: Option<u64>,
     }
 
-    /// Records a setback, and begins a jump if appends of the record `expectation` are missing.
-    struct Setback {
+    /// Records lost writes, and begins a jump if appends of the record `expectation` are missing.
+    struct LostWrites {
         key: Key,
         expectation: Bytes,
         archived_ms: Option<u64>,

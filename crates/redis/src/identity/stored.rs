@@ -7,7 +7,7 @@ use recadero_core::store::{Result, StoreError};
 
 use super::known::{Identities, Seen};
 use super::scripts::{
-    EndedJump, IdentityReply, Loss, PartitionKeys, ReadIdentity, Release, Setback, Start, WriteIdentity,
+    EndedJump, IdentityReply, Loss, LostWrites, PartitionKeys, ReadIdentity, Release, Start, WriteIdentity,
 };
 use crate::RedisStore;
 use crate::connection::reply::corrupt;
@@ -38,7 +38,7 @@ pub enum Change {
     Mark { found_identity: u64, mark: Stamp },
     Hold,
     Release { archived_ms: u64 },
-    Setback(Seen),
+    LostWrites(Seen),
     Jumped(u64),
 }
 
@@ -97,9 +97,9 @@ impl RedisStore {
                 Change::Release { archived_ms } => {
                     write.releases.push(Release { key, identity: new_identity(), archived_ms: archived(archived_ms) });
                 }
-                Change::Setback(seen) => {
+                Change::LostWrites(seen) => {
                     let expectation = self.identities.expectation(seen);
-                    write.setbacks.push(Setback { key, expectation, archived_ms: archived(0) });
+                    write.lost_writes.push(LostWrites { key, expectation, archived_ms: archived(0) });
                 }
                 Change::Jumped(jump) => write.ended_jumps.push(EndedJump { key, jumped_to: Digits(jump) }),
             }

@@ -8,7 +8,7 @@
 local REPLACED_MAX = 16
 
 -- Records that waited in the lost journal have not reached the archive. Their number is unknown.
-local function note_setback(key, stored, archived_ms)
+local function note_lost_writes(key, stored, archived_ms)
   redis.call('HSET', key, 'set_back_ms', now_text)
   if not archived_ms then return end
   local since_ms, records = math.max(archived_ms, tonumber(stored.aged_ms or 0)), 0
@@ -27,14 +27,14 @@ local function stored_of(key)
   return {identity = identity, age_s = age_s or 0, appends = appends or 0, aged_ms = aged_ms, replaces = replaces, mark = mark}
 end
 
-local function set_back(key, expected, archived_ms)
+local function handle_lost_writes(key, expected, archived_ms)
   local stored = stored_of(key)
   if stored.identity ~= expected.identity or stored.mark then return end
-  note_setback(key, stored, archived_ms)
+  note_lost_writes(key, stored, archived_ms)
   local fields = redis.call('HMGET', key, expected.own_field, 'jumped_to')
   local appends, own = tonumber(stored.appends), own_appends(unpack(fields, 1, 2))
   if appends < expected.appends_min or own < expected.own_appends_min then
-    -- This is beyond what any process has seen, so no other one finds the same setback.
+    -- This is beyond what any process has seen, so no other one finds the same lost writes.
     local jumped_to = decimal(jumped(math.max(appends, expected.appends_min)))
     redis.call('HSET', key, 'appends', jumped_to, 'jumped_to', jumped_to, 'is_jumping', '1')
   end
@@ -43,7 +43,7 @@ end
 local function release(key, identity, archived_ms)
   local stored = stored_of(key)
   if not stored.mark then return end
-  note_setback(key, stored, archived_ms)
+  note_lost_writes(key, stored, archived_ms)
   local replaced, count = '', 0
   local all = read_stamp(stored.mark).identity .. ' ' .. (stored.identity or '') .. ' ' .. (stored.replaces or '')
   for earlier in string.gmatch(all, '%d+') do
@@ -67,11 +67,11 @@ for _, key in ipairs(args.holds) do
   raise_token_generation(key, key)
 end
 for _, adopted in ipairs(args.releases) do release(adopted.key, adopted.identity, adopted.archived_ms) end
-for _, setback in ipairs(args.setbacks) do set_back(setback.key, read_expectation(setback.expectation), setback.archived_ms) end
+for _, lost in ipairs(args.lost_writes) do handle_lost_writes(lost.key, read_expectation(lost.expectation), lost.archived_ms) end
 for _, jump in ipairs(args.ended_jumps) do
   if redis.call('HGET', jump.key, 'jumped_to') == jump.jumped_to then redis.call('HDEL', jump.key, 'is_jumping') end
 end
--- This is last, because the gap of a setback begins when the age last rose.
+-- This is last, because the gap of lost writes begins when the age last rose.
 for _, key in ipairs(args.ages) do
   local stored = stored_of(key)
   if stored.identity and not stored.mark and is_age_due(stored.aged_ms) then

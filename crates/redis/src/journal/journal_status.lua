@@ -28,7 +28,7 @@ local function status(partition)
     erasures = call('HLEN', partition.erasures)
   end
   local stored = read_fields(partition)
-  local added_bytes, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap, replaces = unpack(stored, 1, 9)
+  local added_bytes, last_gap, trims, cleaned_ms, position, writes_lost_ms, gap_of, earlier_gap, replaces = unpack(stored, 1, 9)
   local expired_ms, filed_position, filed_erased_ms, filed_trims, removed_bytes, gap = unpack(stored, 10, 15)
   local bytes = math.max(0, (added_bytes or 0) - (removed_bytes or 0))
   local first = call('LINDEX', partition.journal, '0')
@@ -42,15 +42,15 @@ local function status(partition)
   if first and call('PTTL', partition.journal) < JOURNAL_TTL_MS / 2 then
     call('PEXPIRE', partition.journal, JOURNAL_TTL_MS)
   end
-  if replaces and not set_back_ms then
+  if replaces and not writes_lost_ms then
     -- The release of format 5 has adopted the data, at an unknown time.
-    set_back_ms = now_text
+    writes_lost_ms = now_text
     call('HSET', partition.key, 'set_back_ms', now_text)
   end
   return journal_reply{
     bytes = bytes, oldest_ms = first and time_of(first),
     has_erasures = erasures > 0, last_gap = last_gap, gap_of = gap_of, earlier_gap = earlier_gap, position = position,
-    set_back_ms = set_back_ms, trims = trims, cleaned_ms = cleaned_ms, expired_ms = expired_ms,
+    writes_lost_ms = writes_lost_ms, trims = trims, cleaned_ms = cleaned_ms, expired_ms = expired_ms,
     filed_position = filed_position, filed_erased_ms = filed_erased_ms, filed_trims = filed_trims,
   }
 end

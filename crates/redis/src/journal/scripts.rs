@@ -144,7 +144,7 @@ replies! {
         gap_of: String,
         earlier_gap: Option<String>,
         position: u64,
-        set_back_ms: u64,
+        writes_lost_ms: u64,
         trims: u64,
         cleaned_ms: u64,
         expired_ms: u64,

@@ -18,7 +18,7 @@ local function read_workspace_once(key)
   entitled[key], routing_versions[key] = includes_webhooks(plan), routing_version or FIRST_ROUTING_VERSION
 end
 
--- Leases a lane in the usual case: it is ready, and nothing restricts it. Otherwise returns nil, and has written nothing.
+-- Leases a lane on the fast path: it is ready, and nothing restricts it. Otherwise returns nil, and has written nothing.
 local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lane_id, request)
   local key, queue = KEYS[endpoint_at], KEYS[lane_at + LANE_QUEUE]
   local records = call('HMGET', key, 'record', lane_id)
@@ -59,7 +59,7 @@ local others, place_of, place_at = {}, {}, 1
 for i, request in ipairs(args.requests) do
   local partition_at, workspace_at, endpoint_at, lane_at, lane_id, behind =
     fields_of_place(args.places, 'partition_at workspace_at endpoint_at lane_at lane_id', place_at)
-  claims[i] = args.tries_usual_case and claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lane_id, request)
+  claims[i] = args.tries_fast_path and claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lane_id, request)
   if not claims[i] then others[#others + 1], place_of[i] = i, place_at end
   place_at = behind
 end

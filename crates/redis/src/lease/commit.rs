@@ -1,6 +1,6 @@
 //! Records the outcomes of attempts, and reads the next events of their lanes.
 //!
-//! Deliveries go to the script `commit_deliveries`, which is short and covers the usual case. Batches and other outcomes go
+//! Deliveries go to the script `commit_deliveries`, which is short and is the fast path. Batches and other outcomes go
 //! to `commit` or `commit_failures` at the same time, and so do afterwards the deliveries that it leaves out. If a step fails,
 //! the caller repeats the whole group. What was committed before then has the same result again.
 
@@ -43,11 +43,11 @@ impl RedisStore {
     pub(crate) async fn commit_group(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {
         // What happens to an endpoint depends on the order of its outcomes, so they stay in one call.
         let is_plain = |commit: &Commit| {
-            self.tries_usual_cases && commit.outcome == Outcome::Delivered && commit.row.batch.is_none()
+            self.tries_fast_paths && commit.outcome == Outcome::Delivered && commit.row.batch.is_none()
         };
-        let unusual: Vec<&LaneId> = commits.iter().filter(|it| !is_plain(it)).map(|it| &it.lane).collect();
+        let off_fast_path: Vec<&LaneId> = commits.iter().filter(|it| !is_plain(it)).map(|it| &it.lane).collect();
         let (others, plain): (Vec<usize>, Vec<usize>) = (0..commits.len())
-            .partition(|position| unusual.iter().any(|lane| lane.endpoint == commits[*position].lane.endpoint));
+            .partition(|position| off_fast_path.iter().any(|lane| lane.endpoint == commits[*position].lane.endpoint));
         let (mut committed, more) =
             try_join(self.commit_deliveries(commits, &plain), self.commit_others(commits, others)).await?;
         let left_out = missing(plain, &committed);
@@ -56,7 +56,7 @@ impl RedisStore {
         self.next_leases(commits, committed.into_values().collect()).await
     }
 
-    /// Commits those at these positions that are usual deliveries, which are most of all outcomes.
+    /// Commits those at these positions that fit the fast path, which are most of all outcomes.
     async fn commit_deliveries(&self, commits: &[Commit], positions: &[usize]) -> Result<Committed> {
         let delivery = |commit: &&Commit| {
             let CommitArguments {

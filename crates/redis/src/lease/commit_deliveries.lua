@@ -1,5 +1,5 @@
--- Records deliveries in the usual case: the lane continues, ends its turn or becomes idle. The results and the data are those of
--- `commit`, which covers all cases. Most commits are usual ones, and this script has only the functions and tables that they
+-- Records deliveries on the fast path: the lane continues, ends its turn or becomes idle. The results and the data are those of
+-- `commit`, which covers all cases. Most commits fit the fast path, and this script has only the functions and tables that they
 -- need, because Redis creates these on each call.
 --
 --@flags allow-oom
@@ -72,11 +72,11 @@ local function commit_delivery(position)
     fields_of_lane(record, 'state pool attempt due_ms waiting_events waiting_bytes kept_events hour followers')
   waiting_events, kept_events = waiting_events - 1, kept_events + 1
   -- An attempt begins with its fencing token.
-  local is_usual = attempt == delivered and pool == HEALTHY and followers == 0
+  local fits_fast_path = attempt == delivered and pool == HEALTHY and followers == 0
     and state == LEASED and is_enabled == 1 and is_restricted == 0 and generations == 1
     and call('LLEN', queue) == 2 * (kept_events + waiting_events)
     and (waiting_events == 0 or is_entitled())
-  if not is_usual then return '' end
+  if not fits_fast_path then return '' end
 
   local endpoint = {
     key = key, log = KEYS[endpoint_at + ENDPOINT_LOG], workspace = workspace, shares_bodies = shares_bodies,

@@ -19,8 +19,8 @@ declare_scripts! {
         places: Bytes,
         /// The record `claim_request` of each.
         requests: Vec<Bytes>,
-        /// See `RedisStore::without_usual_cases`.
-        tries_usual_case: bool,
+        /// See `RedisStore::without_fast_paths`.
+        tries_fast_path: bool,
     } -> Vec<ClaimReply>;
 
     /// Returns whether the lease was moved.

@@ -81,7 +81,7 @@ impl RedisStore {
         let mut readable = Vec::new();
         for path in endpoints {
             match self.generations(&path.0, &path.1).await {
-                Err(error @ StoreError::Refused(_)) => self.pass_over(path, &error, omissions).await,
+                Err(error @ StoreError::Refused(_)) => self.skip_damaged(path, &error, omissions).await,
                 generations => readable.push((path, generations?)),
             }
         }
@@ -101,7 +101,7 @@ impl RedisStore {
         }
         for one in endpoints.chunks(1) {
             match self.maintain_endpoints(one, step, omissions).await {
-                Err(error @ StoreError::Refused(_)) => self.pass_over(one[0].0, &error, omissions).await,
+                Err(error @ StoreError::Refused(_)) => self.skip_damaged(one[0].0, &error, omissions).await,
                 result => result?,
             }
         }
@@ -109,7 +109,7 @@ impl RedisStore {
     }
 
     /// Reports a damaged endpoint, and requests its visit. So each pass reports it until it is repaired.
-    async fn pass_over(&self, path: &Path, error: &StoreError, omissions: &Omissions) {
+    async fn skip_damaged(&self, path: &Path, error: &StoreError, omissions: &Omissions) {
         omissions.add(&part_of(path), error);
         let (workspace, endpoint) = path;
         let mut command = redis::cmd("ZADD");

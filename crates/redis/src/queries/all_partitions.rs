@@ -1,6 +1,6 @@
 //! Reads that cover all partitions: the list of workspaces, the summary for operators, and the search.
 //!
-//! They pass over what is damaged, and the partitions of a Cluster's nodes that are down.
+//! They skip what is damaged, and the partitions of a Cluster's nodes that are down.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -233,7 +233,7 @@ impl<'a> Scan<'a> {
         Ok(self.omissions.finish(found))
     }
 
-    /// Returns the value, or passes over the part. A single server that is unavailable ends the scan.
+    /// Returns the value, or skips the part. A single server that is unavailable ends the scan.
     fn unless_failed<T>(&self, result: Result<T>, part: impl FnOnce() -> StorePart) -> Result<Option<T>> {
         self.has_reply.fetch_or(result.is_ok(), Ordering::Relaxed);
         if self.store.connections.is_one_server() {
@@ -253,7 +253,7 @@ impl<'a> Scan<'a> {
     }
 
     /// Sends a command for each target, whose first element is its partition, and returns the replies in order. The
-    /// reply for a target that is passed over is nil.
+    /// reply for a target that is skipped is nil.
     async fn send<T>(
         &self,
         targets: &[(Partition, T)],

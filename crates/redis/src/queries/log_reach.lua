@@ -25,7 +25,7 @@ end
 local complete_since_ms = 0
 for _, first in ipairs(firsts) do
   if is_complete_from(row_number(first)) then
-    -- Rows that a setback has undone leave no gap in the numbers.
+    -- Rows among lost writes leave no gap in the numbers.
     complete_since_ms = math.max(row_ended_ms(first), tonumber(call('HGET', partitions[1].key, 'set_back_ms') or 0))
     break
   end

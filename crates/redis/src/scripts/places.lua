@@ -1,7 +1,7 @@
 -- Loads single lanes into the frame.
 --
 -- The scripts that run for each event load no frame, because its tables cost more than their work. They get the record `place`
--- for each lane in `args.places`, and include this file behind the usual case, for the lanes that are left.
+-- for each lane in `args.places`, and include this file behind the fast path, for the lanes that are left.
 --@include scripts/frame
 --@records place
 

@@ -33,8 +33,8 @@ use crate::error::SendError;
 /// How long the proxy may take to accept a connection. It allows for one lost packet.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// How long a control connection must stay open. A load balancer without a proxy behind it closes it at once.
-const CONTROL_TIME: Duration = Duration::from_millis(250);
+/// How long a probe connection must stay open. A load balancer without a proxy behind it closes it at once.
+const PROBE_TIME: Duration = Duration::from_millis(250);
 
 /// The largest head of an answer to CONNECT, and the most headers in it.
 const HEAD_BYTES_MAX: usize = 8192;
@@ -150,14 +150,14 @@ impl Tunnels {
         }
     }
 
-    /// Opens a control connection, which names no address.
+    /// Opens a probe connection, which names no address.
     ///
     /// # Errors
     ///
     /// If the proxy does not wait for a request on it.
     pub async fn check(&self) -> Result<(), ProxyDown> {
         let mut stream = self.connect().await?;
-        match timeout(CONTROL_TIME, stream.read(&mut [0])).await {
+        match timeout(PROBE_TIME, stream.read(&mut [0])).await {
             Ok(Ok(0) | Err(_)) => Err(ProxyDown::Closes),
             Ok(Ok(_)) | Err(_) => Ok(()),
         }

@@ -90,8 +90,8 @@ impl Route {
         }
     }
 
-    /// The same route for controls. They have other permits for their lookups, and dial once, so that they see each failure.
-    pub fn for_controls(self, resolver: Resolver) -> Self {
+    /// The same route for probes. They have other permits for their lookups, and dial once, so that they see each failure.
+    pub fn for_probes(self, resolver: Resolver) -> Self {
         Self { resolver, dials_max: 1, ..self }
     }
 
@@ -106,7 +106,7 @@ impl Route {
         }
     }
 
-    /// Whether there is a proxy, and a control connection shows that it is down. Takes up to a few seconds.
+    /// Whether there is a proxy, and a probe connection shows that it is down. Takes up to a few seconds.
     pub async fn proxy_outage(&self) -> Option<Shortage> {
         let Dialler::Proxied(tunnels) = &self.dialler else { return None };
         let error = tunnels.check().await.err()?;

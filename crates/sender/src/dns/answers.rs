@@ -13,7 +13,7 @@ use std::time::Duration;
 use lru::LruCache;
 use tokio::time::Instant;
 
-use super::control::Control;
+use super::probe::Probe;
 use crate::resolve::ADDRESSES_MAX;
 
 /// The maximum number of cached names, and how long an answer is kept at most.
@@ -52,8 +52,8 @@ impl AnswerCache {
     }
 
     /// Begins a lookup. If it ends or is cancelled without an answer, the name may be marked as silent.
-    pub fn begin<'a>(&'a self, host: &'a str, control: &'a Control) -> PendingLookup<'a> {
-        PendingLookup { cache: self, control, host, started_at: Instant::now(), is_answered: false }
+    pub fn begin<'a>(&'a self, host: &'a str, probe: &'a Probe) -> PendingLookup<'a> {
+        PendingLookup { cache: self, probe, host, started_at: Instant::now(), is_answered: false }
     }
 
     /// Puts addresses ahead of the cached ones of a name.
@@ -80,7 +80,7 @@ impl AnswerCache {
 /// A lookup in progress.
 pub struct PendingLookup<'a> {
     cache: &'a AnswerCache,
-    control: &'a Control,
+    probe: &'a Probe,
     host: &'a str,
     started_at: Instant,
     is_answered: bool,
@@ -101,7 +101,7 @@ impl PendingLookup<'_> {
 
 impl Drop for PendingLookup<'_> {
     fn drop(&mut self) {
-        if !self.is_answered && self.started_at.elapsed() >= SILENT_AFTER && self.control.is_up(self.started_at) {
+        if !self.is_answered && self.started_at.elapsed() >= SILENT_AFTER && self.probe.is_up(self.started_at) {
             self.cache.insert(self.host, CachedAnswer::Silent, SILENT_FOR);
         }
     }
@@ -116,7 +116,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     fn insert(cache: &AnswerCache, host: &str, seconds: u64) {
-        cache.begin(host, &Control::default()).complete(vec![], Duration::from_secs(seconds));
+        cache.begin(host, &Probe::default()).complete(vec![], Duration::from_secs(seconds));
     }
 
     #[tokio::test(start_paused = true)]
@@ -146,12 +146,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_name_without_an_answer_is_remembered_as_silent_for_five_seconds() {
-        let (cache, control) = (AnswerCache::default(), Control::default());
-        let cancelled_early = cache.begin("early", &control);
-        let silent = cache.begin("silent", &control);
+        let (cache, probe) = (AnswerCache::default(), Probe::default());
+        let cancelled_early = cache.begin("early", &probe);
+        let silent = cache.begin("silent", &probe);
         advance(SECOND).await;
         drop(cancelled_early);
-        control.record_answer();
+        probe.record_answer();
         advance(SECOND).await;
         drop(silent);
         assert_eq!((cache.get("early"), cache.get("silent")), (None, Some(CachedAnswer::Silent)));
@@ -161,9 +161,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn no_name_is_marked_as_silent_while_the_name_servers_are_unavailable() {
-        let (cache, control) = (AnswerCache::default(), Control::default());
-        let silent = cache.begin("silent", &control);
-        control.record_answer(); // The last one before the outage.
+        let (cache, probe) = (AnswerCache::default(), Probe::default());
+        let silent = cache.begin("silent", &probe);
+        probe.record_answer(); // The last one before the outage.
         advance(5 * SECOND).await;
         drop(silent);
         assert_eq!(cache.get("silent"), None);

@@ -145,10 +145,10 @@ impl Lookup for SystemLookup {
         }
     }
 
-    async fn control(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
+    async fn probe(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
         match self.dns() {
-            Some(dns) => dns.control(host).await,
-            None => SystemResolver.control(host).await,
+            Some(dns) => dns.probe(host).await,
+            None => SystemResolver.probe(host).await,
         }
     }
 }

@@ -280,7 +280,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn idle_connections_give_way_to_busy_ones_but_keep_a_reserve() {
+    fn idle_connections_are_closed_for_busy_ones_but_keep_a_reserve() {
         assert_eq!([0, 1000, 4000].map(|busy| idle_budget(4096, busy)), [2048, 1048, 128]);
         assert_eq!(idle_budget(usize::MAX, 0), IDLE_CONNECTIONS_MAX);
     }

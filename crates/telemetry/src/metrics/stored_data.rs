@@ -8,7 +8,7 @@ use recadero_core::store::format::MigrationStep;
 use super::clamp;
 use super::factory::Factory;
 
-/// Why a part of the store was passed over.
+/// Why a part of the store was skipped.
 const DAMAGED: &str = "damaged";
 const UNREACHABLE: &str = "unreachable";
 
@@ -21,9 +21,9 @@ pub struct StoredDataMetrics {
     migration_pending: IntGaugeVec,
     unknown_rows: IntCounter,
     data_lost: IntGauge,
-    setbacks: IntCounter,
+    lost_writes: IntCounter,
     without_workspaces: IntGauge,
-    passed_over: IntCounterVec,
+    skipped_parts: IntCounterVec,
     gauges_incomplete: IntGauge,
     clock_steps: IntCounterVec,
 }
@@ -41,7 +41,7 @@ impl StoredDataMetrics {
                 "store_unknown_rows_total",
                 "Rows left out of lists, because a later release has written them",
             ),
-            setbacks: make.counter(
+            lost_writes: make.counter(
                 "store_setbacks_total",
                 "Times that a failover or a crash has undone the last writes. Each process counts those that it \
                  notices",
@@ -49,7 +49,7 @@ impl StoredDataMetrics {
             data_lost: make.gauge("store_data_lost", "1 while the store lacks its data, and events wait in RabbitMQ"),
             without_workspaces: make
                 .gauge("store_without_workspaces", "1 if events have arrived and the store has no workspace at all"),
-            passed_over: make.counters(
+            skipped_parts: make.counters(
                 "store_passed_over_total",
                 "Times that an endpoint, a workspace or a partition failed and was skipped",
                 &["reason"],
@@ -70,7 +70,7 @@ impl StoredDataMetrics {
             metrics.clock_steps.with_label_values(&[direction]);
         }
         for reason in [DAMAGED, UNREACHABLE] {
-            metrics.passed_over.with_label_values(&[reason]);
+            metrics.skipped_parts.with_label_values(&[reason]);
         }
         metrics
     }
@@ -86,12 +86,12 @@ impl StoredDataMetrics {
                 self.set_pending(*pending);
             }
             TelemetryEvent::UnknownRows { count, .. } => self.unknown_rows.inc_by(*count),
-            TelemetryEvent::DataSetBack { .. } => self.setbacks.inc(),
+            TelemetryEvent::WritesLost { .. } => self.lost_writes.inc(),
             TelemetryEvent::DataLost { loss } => self.data_lost.set(loss.is_some().into()),
             TelemetryEvent::NoWorkspaces { events } => self.without_workspaces.set(i64::from(*events > 0)),
             TelemetryEvent::PassedOver { error, .. } => {
                 let reason = if matches!(error, StoreError::Refused(_)) { DAMAGED } else { UNREACHABLE };
-                self.passed_over.with_label_values(&[reason]).inc();
+                self.skipped_parts.with_label_values(&[reason]).inc();
             }
             TelemetryEvent::Gauges { is_incomplete } => self.gauges_incomplete.set(i64::from(*is_incomplete)),
             TelemetryEvent::ClockStepped { step_ms, .. } => {

@@ -223,7 +223,7 @@ texts! {
             es: "Aún no se ha buscado en todos los espacios de trabajo.",
         }
         further { en: "Search further", es: "Seguir buscando" }
-        /// A part of the store was passed over.
+        /// A part of the store was skipped.
         is_incomplete {
             en: "Some data could not be read, so results may be missing. The service log says which.",
             es: "No se han podido leer algunos datos, así que pueden faltar resultados. El registro del servicio \

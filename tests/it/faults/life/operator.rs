@@ -15,7 +15,7 @@ use crate::rig::{TIMEOUT, until};
 const A_MOMENT: Duration = Duration::from_millis(2500);
 
 /// Rows of docs/operations/lost-events.md.
-const SET_BACK: &str = "A crash or failover [loses the last writes]";
+const LOST_WRITES: &str = "A crash or failover [loses the last writes]";
 const LOST: &str = "Redis comes back empty or from a backup";
 const EXPIRED: &str = "It has waited 72 hours";
 
@@ -90,12 +90,12 @@ impl Life {
             replica.cli(&["REPLICAOF", "NO", "ONE"]).await;
             self.change_setting().await;
             self.until_archived().await;
-            self.customers.excuse(replicated, SET_BACK);
+            self.customers.excuse(replicated, LOST_WRITES);
         } else {
             self.publish().await;
             replica.cli(&["REPLICAOF", "NO", "ONE"]).await;
         }
-        let setbacks = self.site.metric("store_setbacks_total").await;
+        let lost_writes = self.site.metric("store_setbacks_total").await;
         self.site.address.redirect_to(replica.port());
         self.site.redis.kill();
         self.site.redis = replica;
@@ -105,7 +105,7 @@ impl Life {
             self.publish().await;
             self.until_delivered().await;
             self.check_numbers();
-            self.site.until_metric("store_setbacks_total", |count| count > setbacks).await;
+            self.site.until_metric("store_setbacks_total", |count| count > lost_writes).await;
         }
     }
 

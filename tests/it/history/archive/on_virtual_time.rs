@@ -86,7 +86,7 @@ async fn records_arrive_within_two_minutes_in_one_file_per_partition_and_minute(
 }
 
 #[tokio::test(start_paused = true)]
-async fn records_give_way_before_any_event_when_the_storage_hangs_and_memory_is_short() {
+async fn records_are_evicted_before_any_event_when_the_storage_hangs_and_memory_is_short() {
     let policy = Policy { memory_max: Some(1 << 20), ..with_archive() };
     let service = InProcessService::new(policy, |_| Reply::Status(200, Duration::from_millis(1)));
     start(&service, Arc::new(InMemory::new()), true);

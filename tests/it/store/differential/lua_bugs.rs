@@ -31,7 +31,7 @@ const BUGS: &[Bug] = &[
     (61, "if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then", "if outcome == APPEND_STORED then"),
     (61, "and outcome ~= APPEND_PARTIAL then", "then"),
     (61, "if stored_until ~= part_after and not seen[digest] then", "if false then"),
-    (61, "local is_usual = pool == HEALTHY and endpoint", "local is_usual = endpoint"),
+    (61, "local fits_fast_path = pool == HEALTHY and endpoint", "local fits_fast_path = endpoint"),
     (61, "and endpoint.generations <= 1 and", "and"),
     (61, "if permits_left == 0 or not may_pre_lease(endpoint) then", "if permits_left == 0 then"),
     (61, "string.byte(args.wants_configs, target.number) ~= 1 or", ""),
@@ -114,7 +114,7 @@ const BUGS: &[Bug] = &[
     (61, "if saved_hour == hour then", "if false then"),
     // counts of conditions
     (104, "excluded = (excluded or 0) + args", "excluded = args"),
-    // usual deliveries
+    // the fast path of deliveries
     (61, "= attempt == delivered and pool", "= pool"),
     (61, "elseif wants_next == 0 then", "elseif false then"),
     (61, "is_restricted == 0 and generations == 1", "is_restricted == 0"),

@@ -13,7 +13,7 @@ use recadero_core::ids::{EndpointId, EventType};
 use recadero_core::store::records::Endpoint;
 
 use crate::events::attempt_summary::AttemptSummary;
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::widgets::webhook_name::WebhookName;
 
 /// The number of webhooks whose log is searched, and of those that are searched at the same time.

@@ -10,7 +10,7 @@ use recadero_texts::Explanation;
 
 use super::batch::BatchDetails;
 use crate::events::attempt_summary::AttemptSummary;
-use crate::frame::page::Page;
+use crate::layout::page::Page;
 use crate::setup::accept_status::AcceptStatus;
 use crate::texts::{Text, Texts};
 use crate::widgets::body;

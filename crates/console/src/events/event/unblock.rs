@@ -13,8 +13,8 @@ use recadero_core::store::records::{Endpoint, Unblock};
 
 use crate::access::form::FormData;
 use crate::events::attempt_summary::path_segment;
-use crate::frame::flash::Flash;
-use crate::frame::page::{Breadcrumb, Page};
+use crate::layout::flash::Flash;
+use crate::layout::page::{Breadcrumb, Page};
 use crate::texts::{Text, Texts};
 use crate::webhooks::enable;
 use crate::webhooks::questions::endpoint_path;

@@ -7,7 +7,7 @@ use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::clock::rfc3339;
 use recadero_core::store::event_log::{EventQuery, LogCursor};
 
-use crate::frame::problem;
+use crate::layout::problem;
 use crate::widgets::time_field;
 use crate::widgets::url_query::url_query;
 

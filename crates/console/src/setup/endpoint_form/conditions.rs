@@ -13,7 +13,7 @@ use recadero_core::settings::subscription::includes;
 use serde_json::{Map, Value, json};
 
 use crate::access::form::FormData;
-use crate::frame::problem;
+use crate::layout::problem;
 use crate::texts::{Text, Texts};
 
 /// A usual condition: the value at a path must be one of several texts.

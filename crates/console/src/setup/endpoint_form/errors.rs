@@ -5,7 +5,7 @@ use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::EventType;
 
 use super::conditions::field_name;
-use crate::frame::problem::{Explanation, explain};
+use crate::layout::problem::{Explanation, explain};
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names;
 

@@ -14,7 +14,7 @@ use recadero_core::store::records::Config;
 
 use super::conditions::ConditionForm;
 use crate::access::form::FormData;
-use crate::frame::problem;
+use crate::layout::problem;
 use crate::setup::accept_status::invalid_statuses;
 use crate::setup::after_last_attempt::AfterLastAttempt;
 use crate::setup::batches::BatchValues;

@@ -1,4 +1,4 @@
-use super::witnesses::{FailedControl, Origin, Results, Witness, Witnesses};
+use super::witnesses::{FailedProbe, Origin, Results, Witness, Witnesses};
 use super::*;
 use crate::ids::{EndpointId, WorkspaceId};
 
@@ -42,7 +42,7 @@ fn known(hosts: &str) -> Witnesses {
     witnesses
 }
 
-fn control(witnesses: &mut Witnesses, suspicion: Suspicion) -> Results {
+fn probe(witnesses: &mut Witnesses, suspicion: Suspicion) -> Results {
     let mut results = Results::default();
     for known in witnesses.panel(suspicion, NOW_MS) {
         let name = known.witness.workspace.as_str();
@@ -51,7 +51,7 @@ fn control(witnesses: &mut Witnesses, suspicion: Suspicion) -> Results {
             results.passed.push(known);
         } else {
             witnesses.record_failure(&known.witness.origin, None, stage, NOW_MS);
-            results.failed.push(FailedControl {
+            results.failed.push(FailedProbe {
                 known,
                 fault: Fault { stage, cause: Cause::Error },
                 detail: String::new(),
@@ -62,7 +62,7 @@ fn control(witnesses: &mut Witnesses, suspicion: Suspicion) -> Results {
 }
 
 fn verdict_among(hosts: &str, suspicion: Suspicion) -> Verdict {
-    control(&mut known(hosts), suspicion).verdict(suspicion, NOW_MS)
+    probe(&mut known(hosts), suspicion).verdict(suspicion, NOW_MS)
 }
 
 #[test]
@@ -90,14 +90,14 @@ fn hosts_that_have_not_worked_lately_show_an_outage_only_if_nothing_works() {
 #[test]
 fn a_host_that_has_failed_while_another_passed_has_no_vote_until_it_works_again() {
     let mut witnesses = known("wdd");
-    let results = control(&mut witnesses, CONNECT);
+    let results = probe(&mut witnesses, CONNECT);
     witnesses.record_dead(&results);
     for name in ["d1", "d3", "d4"] {
         put(&mut witnesses, witness(name, name));
     }
-    assert_eq!(control(&mut witnesses, CONNECT).verdict(CONNECT, NOW_MS), Verdict::NoEvidence);
+    assert_eq!(probe(&mut witnesses, CONNECT).verdict(CONNECT, NOW_MS), Verdict::NoEvidence);
     put(&mut witnesses, Witness { worked_ms: Some(NOW_MS + 1), ..witness("d1", "d1") });
-    assert_eq!(control(&mut witnesses, CONNECT).verdict(CONNECT, NOW_MS), Verdict::Ours);
+    assert_eq!(probe(&mut witnesses, CONNECT).verdict(CONNECT, NOW_MS), Verdict::Ours);
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn a_workspace_or_a_host_counts_once_and_displaces_nobody() {
 }
 
 #[test]
-fn a_first_failure_needs_fresh_controls_and_an_attempt_from_within_an_outage_stays_excused() {
+fn a_first_failure_needs_fresh_probes_and_an_attempt_from_within_an_outage_stays_excused() {
     let at = Duration::from_secs;
     let mut evidence = Evidence::default();
     evidence.record(Verdict::Theirs, at(10), at(11));

@@ -48,7 +48,7 @@ impl Traffic {
     }
 
     /// How many more workspaces are served than not, in an outage that began at `since`. A workspace without a recent
-    /// request is served only if controls reach its host.
+    /// request is served only if probes reach its host.
     pub fn served_majority(&self, since: Duration, spared: &[Origin], now: Duration) -> i64 {
         let served_from = since.max(now.saturating_sub(SERVED_FOR));
         let is_spared = |url: &Url| spared.iter().any(|origin| origin.url().host() == url.host());

@@ -1,6 +1,6 @@
-//! The hosts that controls go to, and the verdict that follows from their results.
+//! The hosts that probes go to, and the verdict that follows from their results.
 //!
-//! A control that passes always counts. What a failed one shows depends on the host's past, which gives it a vote: an
+//! A probe that passes always counts. What a failed one shows depends on the host's past, which gives it a vote: an
 //! abandoned receiver fails even if our network works.
 
 use std::cmp::Reverse;
@@ -84,10 +84,10 @@ impl Witness {
     }
 }
 
-/// What it shows if a control to a host fails.
+/// What it shows if a probe to a host fails.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Vote {
-    /// An outage only if no control passes. The host has not worked lately, or has already failed while another one passed.
+    /// An outage only if no probe passes. The host has not worked lately, or has already failed while another one passed.
     Weak,
     /// An outage, even if it spares one host.
     Full,
@@ -99,7 +99,7 @@ enum Vote {
 pub struct KnownWitness {
     pub witness: Witness,
     pub endpoint: EndpointId,
-    /// When an attempt or a control last passed.
+    /// When an attempt or a probe last passed.
     passed_ms: Option<u64>,
     /// When and where one last failed, unless the host has passed that stage since.
     failure: Option<(u64, Stage)>,
@@ -115,7 +115,7 @@ impl KnownWitness {
         }
     }
 
-    /// Whether its last attempt or control has failed.
+    /// Whether its last attempt or probe has failed.
     fn has_failed(&self) -> bool {
         self.failure.is_some()
     }
@@ -158,7 +158,7 @@ impl Witnesses {
         self.0.iter().find(|known| known.is_of(workspace, endpoint))
     }
 
-    /// Records that a control has passed a stage.
+    /// Records that a probe has passed a stage.
     pub fn record_pass(&mut self, origin: &Origin, network: Option<Network>, stage: Stage, now_ms: u64) {
         self.change(origin, |known| {
             known.witness.network = network.or(known.witness.network);
@@ -170,7 +170,7 @@ impl Witnesses {
         });
     }
 
-    /// Records that an attempt or a control has failed, whoever is at fault.
+    /// Records that an attempt or a probe has failed, whoever is at fault.
     pub fn record_failure(&mut self, origin: &Origin, network: Option<Network>, stage: Stage, now_ms: u64) {
         self.change(origin, |known| {
             known.witness.network = network.or(known.witness.network);
@@ -183,7 +183,7 @@ impl Witnesses {
         if results.passed.is_empty() {
             return;
         }
-        for FailedControl { known, .. } in &results.failed {
+        for FailedProbe { known, .. } in &results.failed {
             self.change(&known.witness.origin, |known| known.is_dead = known.has_failed());
         }
     }
@@ -255,7 +255,7 @@ impl Witnesses {
     }
 }
 
-/// Whether the failure is ours if the controls to all these witnesses fail.
+/// Whether the failure is ours if the probes to all these witnesses fail.
 pub fn can_show_outage(panel: &[KnownWitness], now_ms: u64) -> bool {
     has_votes(panel, Vote::Weak, now_ms)
 }
@@ -263,7 +263,7 @@ pub fn can_show_outage(panel: &[KnownWitness], now_ms: u64) -> bool {
 /// Whether enough unrelated witnesses have at least this vote.
 fn has_votes<'a>(witnesses: impl IntoIterator<Item = &'a KnownWitness>, vote: Vote, now_ms: u64) -> bool {
     let mut voters: Vec<_> = witnesses.into_iter().filter(|known| known.vote(now_ms) >= vote).collect();
-    // The result must not depend on the order in which controls end.
+    // The result must not depend on the order in which probes end.
     voters.sort_by_key(|known| Reverse((known.vote(now_ms), known.witness.worked_ms)));
     unrelated(voters, FAILURES_NEEDED).len() == FAILURES_NEEDED
 }
@@ -279,22 +279,22 @@ fn unrelated<'a>(witnesses: impl IntoIterator<Item = &'a KnownWitness>, max: usi
     chosen
 }
 
-/// A control that has failed.
+/// A probe that has failed.
 #[derive(Debug)]
 #[allow(missing_docs, reason = "the names say it")]
-pub struct FailedControl {
+pub struct FailedProbe {
     pub known: KnownWitness,
     pub fault: Fault,
     /// The fault in words.
     pub detail: String,
 }
 
-/// What the controls for a suspicion have found.
+/// What the probes for a suspicion have found.
 #[derive(Default, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
 pub struct Results {
     pub passed: Vec<KnownWitness>,
-    pub failed: Vec<FailedControl>,
+    pub failed: Vec<FailedProbe>,
 }
 
 impl Results {

@@ -1,4 +1,4 @@
-//! Who gives way when the journals are too large: the largest journal, and in it the largest workspace.
+//! What is evicted when the journals are too large: the largest journal, and in it the largest workspace.
 //!
 //! A sample finds that workspace. Rejected: counting the bytes of each, which would cost every append and commit.
 
@@ -17,7 +17,12 @@ pub const SAMPLED_RECORDS: usize = 61;
 const LARGE_PERCENT: u64 = 12;
 
 /// Cuts `bytes` from the largest of these journals, and reports what is lost. Returns the bytes that were freed.
-pub async fn give_way(store: &dyn JournalStore, journals: &[JournalStatus], bytes: u64, telemetry: &Telemetry) -> u64 {
+pub async fn evict_records(
+    store: &dyn JournalStore,
+    journals: &[JournalStatus],
+    bytes: u64,
+    telemetry: &Telemetry,
+) -> u64 {
     let mut freed = 0;
     if bytes == 0 {
         return 0;

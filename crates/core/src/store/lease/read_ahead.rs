@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn events_that_were_dropped_are_passed_over() {
+    fn events_that_were_dropped_are_skipped() {
         let read_ahead = ReadAhead::new([3, 4, 7].map(event).to_vec());
         let (found, rest) = read_ahead.get(4).unwrap();
         assert_eq!(found.id.as_str(), "4");

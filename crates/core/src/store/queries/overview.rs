@@ -24,7 +24,7 @@ pub struct Overview {
     pub largest: Vec<(WorkspaceId, EndpointId)>,
     /// Endpoints with events in their lanes, those with the oldest event first, as of their last maintenance.
     pub oldest: Vec<(WorkspaceId, EndpointId)>,
-    /// Whether a partition was [passed over](crate::store::damage).
+    /// Whether a partition was [skipped](crate::store::damage).
     pub is_incomplete: bool,
 }
 

@@ -42,7 +42,7 @@ pub struct Found {
     pub records: usize,
     /// The last workspace that was examined, if the step has reached a bound. The next step begins after it.
     pub next: Option<WorkspaceId>,
-    /// Whether a part of the store was [passed over](crate::store::damage).
+    /// Whether a part of the store was [skipped](crate::store::damage).
     pub is_incomplete: bool,
 }
 

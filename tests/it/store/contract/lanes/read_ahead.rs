@@ -14,8 +14,8 @@ use crate::store::store_fixture::{LEASE, StoreFixture, ep, ev, expect_next, lane
 promises! {
     the_events_of_a_long_lane_follow_each_other_with_their_bodies,
     a_lease_says_whether_more_events_wait,
-    events_dropped_by_the_limits_are_passed_over,
-    discarded_events_are_passed_over,
+    events_dropped_by_the_limits_are_skipped,
+    discarded_events_are_skipped,
     events_of_a_disabled_endpoint_follow_when_it_is_enabled,
     events_of_a_deleted_endpoint_are_gone,
     a_new_holder_gets_the_events_that_its_predecessor_has_not_delivered,
@@ -91,7 +91,7 @@ async fn a_lease_says_whether_more_events_wait(open: &Open) {
     assert_eq!([first.has_more, second.has_more, third.has_more], [true, true, false]);
 }
 
-async fn events_dropped_by_the_limits_are_passed_over(open: &Open) {
+async fn events_dropped_by_the_limits_are_skipped(open: &Open) {
     let mut policy = Policy::default();
     policy.limits.backlog_events = 20;
     let fixture = StoreFixture::open_with(open, policy).await;
@@ -106,7 +106,7 @@ async fn events_dropped_by_the_limits_are_passed_over(open: &Open) {
     assert_eq!(fixture.deliver_from(lease).await, expected);
 }
 
-async fn discarded_events_are_passed_over(open: &Open) {
+async fn discarded_events_are_skipped(open: &Open) {
     let (fixture, lease) = fixture_with_lease(open).await;
     fixture.disable("ep_a").await;
     let discarded = fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable");

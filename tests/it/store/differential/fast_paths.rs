@@ -1,4 +1,4 @@
-//! Claims and commits have short paths for their usual cases. These leave the same bytes in Redis as the general ones.
+//! Claims and commits have fast paths. These leave the same bytes in Redis as the general ones.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -108,8 +108,8 @@ struct FastCalls {
 
 /// Compares the results and the data of both paths. It counts the fast calls only with a healthy profile.
 async fn compare_paths(profile: Profile, seed: u64) -> FastCalls {
-    let usual = open(profile, seed, |store| store).await;
-    let general = open(profile, seed, RedisStore::without_usual_cases).await;
+    let with_fast_paths = open(profile, seed, |store| store).await;
+    let general = open(profile, seed, RedisStore::without_fast_paths).await;
     let mut generator = Generator::new(profile, seed, policy(profile, seed));
     let mut fast = FastCalls::default();
     let mut compared = 0;
@@ -117,27 +117,27 @@ async fn compare_paths(profile: Profile, seed: u64) -> FastCalls {
         if step >= OPS / 3 && compared > KEYS_MIN {
             break;
         }
-        let op = generator.next(usual.now_ms());
+        let op = generator.next(with_fast_paths.now_ms());
         let has_fast_path = matches!(op, Op::Claim(..) | Op::Commit(..));
         let is_counted = has_fast_path && profile.is_healthy();
         if is_counted {
-            forget_commands(&usual).await;
+            forget_commands(&with_fast_paths).await;
             forget_commands(&general).await;
         }
-        let ((result, observed), (general_result, _)) = (usual.apply(&op).await, general.apply(&op).await);
+        let ((result, observed), (general_result, _)) = (with_fast_paths.apply(&op).await, general.apply(&op).await);
         assert_eq!(result, general_result, "step {step} of seed {seed}: {op:?}");
         if is_counted {
             if let Op::Claim(requests) = &op {
                 // Both paths of a claim are in one script. If the fast one declines, the general one reads the lane again.
-                let declined = lane_reads(&usual).await.saturating_sub(lane_reads(&general).await);
+                let declined = lane_reads(&with_fast_paths).await.saturating_sub(lane_reads(&general).await);
                 fast.declined_claims += declined;
                 fast.claims += requests.len().saturating_sub(declined);
             } else {
-                fast.commits += usize::from(commit_scripts(&usual).await == ["commit_deliveries"]);
+                fast.commits += usize::from(commit_scripts(&with_fast_paths).await == ["commit_deliveries"]);
             }
         }
         if has_fast_path {
-            let (left, right) = (data(&usual).await, data(&general).await);
+            let (left, right) = (data(&with_fast_paths).await, data(&general).await);
             for key in left.keys().chain(right.keys()) {
                 assert_eq!(left.get(key), right.get(key), "{key} after step {step} of seed {seed}: {op:?}");
             }
@@ -151,7 +151,7 @@ async fn compare_paths(profile: Profile, seed: u64) -> FastCalls {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn the_usual_and_the_general_paths_leave_the_same_data() {
+async fn the_fast_and_the_general_paths_leave_the_same_data() {
     compare_paths(Profile::Plain, SEED).await;
     compare_paths(Profile::Archive, 400).await;
 }

@@ -1,4 +1,4 @@
-//! What every page has: its frame, language, messages and assets, and the pages for errors.
+//! What every page has: its layout, language, messages and assets, and the pages for errors.
 
 pub(crate) mod accept_language;
 pub(crate) mod assets;

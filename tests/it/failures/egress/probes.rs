@@ -1,4 +1,4 @@
-//! Outages that only controls can tell from the failures of receivers.
+//! Outages that only probes can tell from the failures of receivers.
 
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -52,11 +52,11 @@ async fn while_connections_are_refused_events_wait_across_a_restart_and_who_can_
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn the_dead_receivers_of_three_workspaces_are_disabled_and_cause_few_controls() {
+async fn the_dead_receivers_of_three_workspaces_are_disabled_and_cause_few_probes() {
     let service = Service::start(&[STRICT[0], ("RECADERO_QUOTA_LIMIT", "9")]).await;
     let mut customers = Customers::by_address(&service, 1).await;
     customers.warm_up(&service).await;
-    assert_eq!(customers.receivers[0].connections(), 1, "without a failure, there is no control");
+    assert_eq!(customers.receivers[0].connections(), 1, "without a failure, there is no probe");
     customers.receivers[3..].iter_mut().for_each(Receiver::stop);
     let started = Instant::now();
     for endpoint in &customers.endpoints[3..] {
@@ -70,13 +70,13 @@ async fn the_dead_receivers_of_three_workspaces_are_disabled_and_cause_few_contr
     assert_eq!(postponed(&service, "connect").await, 0.0);
     for witness in &customers.receivers[..3] {
         assert!(witness.connections() as u64 <= 2 + started.elapsed().as_secs(), "{}", witness.connections());
-        assert_eq!(witness.count(), 1, "a control is no request");
+        assert_eq!(witness.count(), 1, "a probe is no request");
     }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn without_controls_an_outage_is_counted_and_a_later_process_with_them_still_recognises_it() {
+async fn without_probes_an_outage_is_counted_and_a_later_process_with_them_still_recognises_it() {
     let delays = ("RECADERO_RETRY_DELAYS", "10ms,10ms,10ms,10ms");
     let mut service = Service::start(&[delays, ("RECADERO_EGRESS_CONTROLS", "false")]).await;
     let mut customers = Customers::by_address(&service, 1).await;
@@ -111,7 +111,7 @@ async fn forbidden_addresses_for_names_that_worked_are_our_outage_also_among_man
     let log = service.process.log();
     let line = log.lines().find(|line| line.contains("egress outage")).expect(&log);
     assert!(line.contains("RECADERO_ALLOW_NETS") && line.contains("w1"), "{line}");
-    assert!(customers.receivers.iter().all(|receiver| receiver.connections() == 1), "controls pass the guard");
+    assert!(customers.receivers.iter().all(|receiver| receiver.connections() == 1), "probes pass the guard");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -1,4 +1,4 @@
-//! What receivers see of controls, and proxies that answer in unusual ways.
+//! What receivers see of probes, and proxies that answer in unusual ways.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -57,7 +57,7 @@ async fn a_tunnel_that_one_of_two_proxies_refuses_is_dialled_again() {
 }
 
 #[tokio::test]
-async fn a_control_completes_the_handshake_and_closes_in_order() {
+async fn a_probe_completes_the_handshake_and_closes_in_order() {
     let tls = Tls::new("a.example", &[]);
     let receiver = Receiver::start_tls(&tls, |log, mut stream| async move {
         log.record(format!("{:?}", stream.read(&mut [0]).await));
@@ -75,11 +75,11 @@ async fn a_control_completes_the_handshake_and_closes_in_order() {
     setup.options.extra_roots = Some(tls.pem.clone().into());
     let sender = setup.sender();
     for stage in [Stage::Connect, Stage::Tls] {
-        assert_eq!(sender.control(&witness, stage).await.unwrap().0.fault, None);
+        assert_eq!(sender.probe(&witness, stage).await.unwrap().0.fault, None);
     }
     tokio::time::timeout(super::ENDS_WITHIN, receiver.all_ended(2)).await.expect("both are closed");
     assert_eq!(receiver.requests(), ["Ok(0)"; 2]);
-    assert_eq!(untrusting.control(&witness, Stage::Connect).await.unwrap().0.fault, None, "TLS is a later stage");
-    let unknown = Setup::with_lookup(FixedLookup(Vec::new())).sender().control(&witness, Stage::Connect).await;
+    assert_eq!(untrusting.probe(&witness, Stage::Connect).await.unwrap().0.fault, None, "TLS is a later stage");
+    let unknown = Setup::with_lookup(FixedLookup(Vec::new())).sender().probe(&witness, Stage::Connect).await;
     assert_eq!(unknown.unwrap().0.fault.map(|fault| fault.cause), Some(Cause::UnknownName));
 }

@@ -34,7 +34,7 @@ macro_rules! asset {
 /// The files of the style sheet as one, so that a page needs one request. `base.css` describes them.
 const STYLE_SHEET: &str = concat!(
     include_str!("../../templates/console/assets/css/base.css"),
-    include_str!("../../templates/console/assets/css/frame.css"),
+    include_str!("../../templates/console/assets/css/layout.css"),
     include_str!("../../templates/console/assets/css/controls.css"),
     include_str!("../../templates/console/assets/css/tables.css"),
     include_str!("../../templates/console/assets/css/webhooks.css"),

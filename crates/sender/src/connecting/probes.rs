@@ -1,4 +1,4 @@
-//! Controls: lookups and connections without a request, which show whether this process can reach a host. They take the
+//! Probes: lookups and connections without a request, which show whether this process can reach a host. They take the
 //! way of an attempt, through the guard and the proxy.
 //!
 //! A connection to an `https` host always completes its handshake and is closed in order. Servers log anything else as an error.
@@ -25,31 +25,31 @@ use crate::error::{ConnectTimeout, SendError};
 use crate::resolve::lookup_permits::LookupPermits;
 use crate::resolve::{Lookup, Resolver};
 
-/// How long a control may take. It allows for one lost packet.
+/// How long a probe may take. It allows for one lost packet.
 const TIME_MAX: Duration = Duration::from_secs(2);
 
-/// Controls have their own permits for lookups, because attempts use up theirs in an outage.
+/// Probes have their own permits for lookups, because attempts use up theirs in an outage.
 const LOOKUPS_MAX: usize = 128;
 
-/// Makes controls.
-pub struct Controls {
+/// Makes probes.
+pub struct Probes {
     guard: Arc<Guard>,
     resolver: Resolver,
     connector: Connector,
 }
 
-impl Controls {
-    /// Creates controls that use the route and the certificates of attempts.
+impl Probes {
+    /// Creates probes that use the route and the certificates of attempts.
     pub fn new(guard: Arc<Guard>, lookup: Arc<dyn Lookup>, route: Route, mut tls: ClientConfig) -> Self {
         let permits = Arc::new(LookupPermits::new(LOOKUPS_MAX, LOOKUPS_MAX));
         let resolver = Resolver::new(guard.clone(), lookup, permits);
-        let route = route.for_controls(resolver.clone());
+        let route = route.for_probes(resolver.clone());
         // A resumed session would skip the check of the certificate.
         tls.resumption = Resumption::disabled();
         Self { guard, resolver, connector: Connector::new(route, &tls, TIME_MAX) }
     }
 
-    /// See [`Sender::control`](recadero_core::webhook::Sender::control).
+    /// See [`Sender::probe`](recadero_core::webhook::Sender::probe).
     pub async fn make(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
         let url = witness.origin.url();
         self.guard.check(url).ok()?;
@@ -72,7 +72,7 @@ impl Controls {
         Some(match stage {
             Stage::Lookup => {
                 context.progress().stage = Some(Stage::Lookup);
-                let addresses = self.resolver.control(origin.host()?).await?;
+                let addresses = self.resolver.probe(origin.host()?).await?;
                 context.progress().network = addresses.as_deref().ok().map(network_of);
                 addresses.map(drop).map_err(SendError::from)
             }

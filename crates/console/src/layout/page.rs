@@ -1,4 +1,4 @@
-//! The frame of every page. A handler takes a [`Page`], puts it into its template, and responds with [`show`].
+//! The layout of every page. A handler takes a [`Page`], puts it into its template, and responds with [`show`].
 
 use askama::Template;
 use askama::filters::{HtmlSafe, Safe};
