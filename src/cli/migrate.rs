@@ -1,11 +1,11 @@
 //! `recadero migrate`: brings the data in Redis to the newest format. It only needs Redis.
 
 use std::mem::{Discriminant, discriminant};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::anyhow;
 use bytesize::ByteSize;
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::StoreError;
@@ -157,7 +157,7 @@ struct ProgressLines {
 impl ProgressLines {
     fn print(&self, progress: Progress) {
         let (step, now) = (discriminant(&progress), self.clock.monotonic());
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last.lock();
         if last.is_some_and(|(last_step, at)| last_step == step && now < at + PROGRESS_EVERY) {
             return;
         }

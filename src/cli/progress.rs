@@ -1,8 +1,8 @@
 //! Tells how far a long command has got.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 
 /// The shortest time between two lines.
@@ -24,7 +24,7 @@ impl Default for Progress {
 impl Progress {
     /// Prints a line if one is due.
     pub fn report(&self, line: impl FnOnce() -> String) {
-        let mut printed_at = self.printed_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut printed_at = self.printed_at.lock();
         if self.clock.monotonic() >= *printed_at + LINE_EVERY {
             *printed_at = self.clock.monotonic();
             eprintln!("{}", line());

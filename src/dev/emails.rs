@@ -2,9 +2,10 @@
 //! never sent.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use recadero_api::console::demo::CaughtEmail;
 use recadero_core::reporting::notice::Notice;
 use recadero_notify::mail::EmailWriter;
@@ -31,7 +32,7 @@ impl EmailCapture {
 
     /// The latest e-mails, newest first.
     pub fn newest_first(&self) -> Vec<CaughtEmail> {
-        let emails = self.emails.lock().unwrap_or_else(PoisonError::into_inner);
+        let emails = self.emails.lock();
         emails.iter().rev().cloned().collect()
     }
 }
@@ -41,7 +42,7 @@ impl NotificationChannel for EmailCapture {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
         let written = self.writer.write(notice).await.map_err(SendFailure::ChannelUnavailable)?;
         let Some((to, email)) = written else { return Ok(SendResult::NoRecipients) };
-        let mut emails = self.emails.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut emails = self.emails.lock();
         let (subject, text) = (email.subject.clone(), email.text.clone());
         emails.push_back(CaughtEmail { id: notice.id.clone(), at_ms: notice.at_ms, to: to.clone(), subject, text });
         while emails.len() > EMAILS_MAX {

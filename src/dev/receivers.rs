@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -14,6 +14,7 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{post, put};
+use parking_lot::Mutex;
 use recadero_core::webhook::challenge;
 use tokio::net::TcpListener;
 
@@ -107,12 +108,12 @@ impl Receivers {
 
     /// The current behaviour of a receiver. `None` if there is no such receiver.
     pub fn behaviour(&self, receiver: &str) -> Option<Behaviour> {
-        self.behaviours().get(receiver).copied()
+        self.behaviours.lock().get(receiver).copied()
     }
 
     /// Changes the behaviour of a receiver. Returns `false` if there is no such receiver.
     pub fn set(&self, receiver: &str, behaviour: Behaviour) -> bool {
-        self.behaviours().get_mut(receiver).map(|current| *current = behaviour).is_some()
+        self.behaviours.lock().get_mut(receiver).map(|current| *current = behaviour).is_some()
     }
 
     /// The base URL of all receivers.
@@ -123,10 +124,6 @@ impl Receivers {
     /// The URL of a receiver.
     pub fn url(&self, receiver: &str) -> String {
         format!("{}/{receiver}", self.base_url())
-    }
-
-    fn behaviours(&self) -> MutexGuard<'_, BTreeMap<&'static str, Behaviour>> {
-        self.behaviours.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -11,11 +11,12 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::task::Waker;
 
 use bytes::Bytes;
 use futures_util::task::AtomicWaker;
+use parking_lot::Mutex;
 use recadero_core::message::{Message, Tag};
 use recadero_core::publisher::BrokerError;
 
@@ -66,14 +67,14 @@ impl Inboxes {
     pub(super) fn open(self: &Arc<Self>, channel: u16, body_bytes_max: usize) -> Arc<Inbox> {
         let (messages, parts, own_exchange) = Default::default();
         let inbox = Arc::new(Inbox { messages, body_bytes_max, parts, own_exchange, inboxes: Arc::clone(self) });
-        let mut by_channel = lock(&self.by_channel);
+        let mut by_channel = self.by_channel.lock();
         by_channel.retain(|_, inbox| inbox.strong_count() > 0);
         by_channel.insert(channel, Arc::downgrade(&inbox));
         inbox
     }
 
     pub(super) fn of(&self, channel: u16) -> Weak<Inbox> {
-        lock(&self.by_channel).get(&channel).cloned().unwrap_or_default()
+        self.by_channel.lock().get(&channel).cloned().unwrap_or_default()
     }
 
     /// Whether a message for this inbox may be read. If not, `reader` is woken when that may have changed.
@@ -98,12 +99,12 @@ impl Inbox {
     }
 
     pub(super) fn push(&self, message: Message) {
-        lock(&self.messages).push_back(message);
+        self.messages.lock().push_back(message);
     }
 
     /// Takes the message of a delivery that lapin has reported.
     pub(super) fn take(&self, delivery_tag: u64) -> Result<Message, BrokerError> {
-        let message = lock(&self.messages).pop_front().filter(|message| message.tag == Tag(delivery_tag));
+        let message = self.messages.lock().pop_front().filter(|message| message.tag == Tag(delivery_tag));
         message.ok_or_else(|| BrokerError::Unavailable(format!("delivery {delivery_tag} arrived without its content")))
     }
 }
@@ -133,8 +134,4 @@ impl AsRef<[u8]> for ReservedBody {
     fn as_ref(&self) -> &[u8] {
         &self.body
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

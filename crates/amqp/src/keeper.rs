@@ -36,7 +36,7 @@ const RETRY_AFTER_CHECKS: u64 = 100;
 const SOURCES_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// The exchanges that have returned the last mandatory message of this process.
-pub(super) type Unroutable = Arc<std::sync::Mutex<BTreeSet<String>>>;
+pub(super) type Unroutable = Arc<parking_lot::Mutex<BTreeSet<String>>>;
 
 pub(super) struct TopologyKeeper {
     topology: Topology,
@@ -93,7 +93,7 @@ impl TopologyKeeper {
         if state.checks.is_multiple_of(RETRY_AFTER_CHECKS) {
             state.skipped.clear();
             // A process that declares nothing cannot see that a binding is back, unless it publishes again.
-            self.unroutable().retain(|_| self.declare);
+            self.unroutable.lock().retain(|_| self.declare);
         }
         let mut channel = ReusedChannel { connection, channel: None };
         let missing = match (self.declare, state.was_complete) {
@@ -161,7 +161,7 @@ impl TopologyKeeper {
         let has_canary = Presence::of(channel.declare(&canary, true).await)? == Presence::Present;
         if self.declare {
             state.restored.append(&mut state.lost);
-            self.unroutable().clear();
+            self.unroutable.lock().clear();
         }
         state.has_seen_canary = has_canary || state.has_seen_canary && !self.declare;
         Ok(())
@@ -190,13 +190,9 @@ impl TopologyKeeper {
         }
         // Otherwise the loss that was found explains the returned messages.
         if state.lost.is_empty() {
-            state.lost.extend(self.unroutable().iter().map(|exchange| bindings_of(exchange)));
+            state.lost.extend(self.unroutable.lock().iter().map(|exchange| bindings_of(exchange)));
         }
         Ok(())
-    }
-
-    fn unroutable(&self) -> std::sync::MutexGuard<'_, BTreeSet<String>> {
-        self.unroutable.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 }
 

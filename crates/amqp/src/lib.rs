@@ -48,12 +48,13 @@ mod transport;
 mod url;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use lapin::types::ShortString;
+use parking_lot::Mutex;
 use recadero_core::broker::{Broker, QueueDepth, RejectedQueue, Subscription, TopologyStatus};
 use recadero_core::events::sources::Sources;
 use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
@@ -141,14 +142,13 @@ impl AmqpBroker {
     }
 
     async fn queue_size(&self, queue: &str) -> Result<Option<QueueSize>, BrokerError> {
-        let hidden = || self.hidden_sizes.lock().unwrap_or_else(PoisonError::into_inner);
-        if hidden().get(queue).is_some_and(|refused_at| refused_at.elapsed() < SIZE_HIDDEN_FOR) {
+        if self.hidden_sizes.lock().get(queue).is_some_and(|refused_at| refused_at.elapsed() < SIZE_HIDDEN_FOR) {
             return Ok(None);
         }
         let size = self.monitor.queue_size(queue).await?;
         if size.is_some() {
-            hidden().remove(queue);
-        } else if hidden().insert(queue.to_owned(), Instant::now()).is_none() {
+            self.hidden_sizes.lock().remove(queue);
+        } else if self.hidden_sizes.lock().insert(queue.to_owned(), Instant::now()).is_none() {
             let advice = "give the user the permission to read it, or on RabbitMQ 4.2.6 and 4.3.0 to configure it";
             tracing::warn!(queue, advice, "RabbitMQ does not tell the size of a queue; its metrics are missing");
         }

@@ -5,12 +5,12 @@
 //! confirmed. Within a call this does not matter, because a call succeeds or fails as a whole.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::{Channel, Confirmation};
+use parking_lot::Mutex;
 use recadero_core::batching::fitting_prefix;
 use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
 use tokio::sync::Semaphore;
@@ -76,7 +76,7 @@ impl AmqpPublisher {
 
     /// Remembers which exchanges return messages, because that shows a lost binding.
     fn note_routing(&self, chunk: &[OutgoingMessage], result: &Result<(), BrokerError>) {
-        let mut unroutable = self.unroutable.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut unroutable = self.unroutable.lock();
         match result {
             Ok(()) => unroutable.retain(|exchange| chunk.iter().all(|message| message.exchange != *exchange)),
             Err(BrokerError::Unroutable(exchange)) => _ = unroutable.insert(exchange.clone()),
@@ -90,7 +90,7 @@ impl AmqpPublisher {
             self.topology_missing.store(false, Ordering::Relaxed);
         }
         loop {
-            let idle = self.idle_channels.lock().unwrap_or_else(PoisonError::into_inner).pop();
+            let idle = self.idle_channels.lock().pop();
             match idle {
                 Some(channel) if channel.status().connected() => return Ok(channel),
                 Some(_) => {}
@@ -124,13 +124,13 @@ impl Publisher for AmqpPublisher {
             result.map_err(|error| self.link.add_address(error))?;
             remaining = next;
         }
-        self.idle_channels.lock().unwrap_or_else(PoisonError::into_inner).push(channel);
+        self.idle_channels.lock().push(channel);
         Ok(())
     }
 
     async fn connect(&self) -> Result<(), BrokerError> {
         let channel = self.channel().await?;
-        self.idle_channels.lock().unwrap_or_else(PoisonError::into_inner).push(channel);
+        self.idle_channels.lock().push(channel);
         Ok(())
     }
 }

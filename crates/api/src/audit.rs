@@ -13,11 +13,12 @@
 //!
 //! Rejected: an entry in the same step as each change. Every operation of the store would have to know who asks.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::middleware::Next;
 use axum::response::Response;
+use parking_lot::Mutex;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::reporting::audit::{Actor, ActorKind, AuditAction, AuditEntry};
 use recadero_core::store::records::{Config, Workspace};
@@ -53,7 +54,7 @@ pub struct Details {
 /// Adds details to the entry of the current operation.
 pub fn describe(change: impl FnOnce(&mut Details)) {
     // Tests call some operations without a request.
-    let _ = DETAILS.try_with(|details| change(&mut details.lock().unwrap_or_else(PoisonError::into_inner)));
+    let _ = DETAILS.try_with(|details| change(&mut details.lock()));
 }
 
 /// Says that the current operation has not done anything, so it needs no entry.
@@ -157,7 +158,7 @@ struct Pending {
 impl Pending {
     /// The entries with the details of the handler. There are none if nothing was done.
     fn described(&self) -> Vec<AuditEntry> {
-        let details = self.details.lock().unwrap_or_else(PoisonError::into_inner);
+        let details = self.details.lock();
         let Some(entry) = self.entry.clone().filter(|_| !details.is_void) else { return Vec::new() };
         // Its id follows from that of the first, so that the store recognises a repeat.
         let id = entry.id.chars().rev().collect();

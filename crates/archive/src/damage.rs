@@ -7,19 +7,20 @@
 //! Otherwise the erasures of its period must be repeated first.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use object_store::ObjectStoreExt;
 use object_store::path::Path;
+use parking_lot::Mutex;
 use recadero_core::observe::telemetry::ArchiveWork;
 use recadero_core::store::journal::Gap;
 use tokio::time::Instant;
 
+use crate::Archive;
 use crate::error::Error;
 use crate::files::File;
 use crate::table::{self, Pointer};
-use crate::{Archive, lock};
 
 /// How often a damaged file is tried again.
 const TRIED_EVERY: Duration = Duration::from_secs(30);
@@ -39,17 +40,17 @@ struct Damage {
 
 impl DamagedFiles {
     pub fn count(&self) -> usize {
-        lock(&self.0).len()
+        self.0.lock().len()
     }
 
     /// What is wrong with a file, if anything is known.
     pub fn error_of(&self, path: &Path) -> Option<Error> {
-        lock(&self.0).get(path).map(|damage| Error::Unreadable { file: path.to_string(), cause: damage.cause.clone() })
+        self.0.lock().get(path).map(|damage| Error::Unreadable { file: path.to_string(), cause: damage.cause.clone() })
     }
 
     /// The same for the first of all.
     pub fn any_error(&self) -> Option<Error> {
-        let first = lock(&self.0).keys().next().cloned();
+        let first = self.0.lock().keys().next().cloned();
         self.error_of(&first?)
     }
 }
@@ -61,23 +62,23 @@ pub struct SkippedPeriods(Arc<Mutex<Vec<Gap>>>);
 impl SkippedPeriods {
     pub fn add(&self, since_ms: u64, until_ms: u64) {
         let gap = Gap { since_ms, until_ms, records: 0 };
-        let mut gaps = lock(&self.0);
+        let mut gaps = self.0.lock();
         if !gaps.contains(&gap) {
             gaps.push(gap);
         }
     }
 
     pub fn gaps(&self) -> Vec<Gap> {
-        lock(&self.0).clone()
+        self.0.lock().clone()
     }
 
     /// Whether any of them has records of this time or later.
     pub fn has_any_since(&self, at_ms: u64) -> bool {
-        lock(&self.0).iter().any(|gap| gap.until_ms >= at_ms)
+        self.0.lock().iter().any(|gap| gap.until_ms >= at_ms)
     }
 
     pub fn has_any(&self) -> bool {
-        !lock(&self.0).is_empty()
+        !self.0.lock().is_empty()
     }
 }
 
@@ -85,7 +86,9 @@ impl Archive {
     /// Records and reports damage, and returns its error.
     pub(crate) fn note_damage(&self, file: &File, block: Option<Pointer>, cause: String) -> Error {
         let error = Error::Unreadable { file: file.path.to_string(), cause: cause.clone() };
-        lock(&self.damaged.0)
+        self.damaged
+            .0
+            .lock()
             .insert(file.path.clone(), Damage { file: file.clone(), block, cause, tried_at: Instant::now() });
         self.report(ArchiveWork::Read, &error);
         error
@@ -94,14 +97,14 @@ impl Archive {
     /// Forgets the files that were replaced by a copy, or deleted.
     pub(crate) async fn forget_repaired_files(&self) {
         let due: Vec<_> =
-            lock(&self.damaged.0).values().filter(|it| it.tried_at.elapsed() >= TRIED_EVERY).cloned().collect();
+            self.damaged.0.lock().values().filter(|it| it.tried_at.elapsed() >= TRIED_EVERY).cloned().collect();
         for Damage { file, block, .. } in due {
             let trial = async {
                 let size = self.parts.storage.objects.head(&file.path).await?.size;
                 table::try_block(self, File { size, ..file.clone() }, block).await
             };
             if trial.await.err().is_none_or(|error| error.is_outdated_listing()) {
-                lock(&self.damaged.0).remove(&file.path);
+                self.damaged.0.lock().remove(&file.path);
                 self.listings.forget_all();
             }
         }

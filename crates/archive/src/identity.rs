@@ -7,11 +7,11 @@
 //! This identity is separate from those of the partitions, because a backup has the same partition identities as the
 //! original. Only the operator knows whether a copy is a restore or a drill, and says so with `adopt --archive`.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
 use object_store::ObjectStoreExt;
 use object_store::path::Path;
+use parking_lot::Mutex;
 use recadero_core::ids::Partition;
 use recadero_core::store::StoreError;
 use recadero_core::store::journal::{ArchiveLink, JournalStatus, LinkState, POSITIONS_PER_MS};
@@ -19,10 +19,10 @@ use recadero_core::store::seek::Seek;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+use crate::Archive;
 use crate::error::{Error, Refusal, Result};
 use crate::files::{File, last_position};
 use crate::writer::next_position;
-use crate::{Archive, lock};
 
 const OBJECT: &str = "identity.json";
 
@@ -69,20 +69,20 @@ pub struct LastCheck {
 
 impl LastCheck {
     pub fn forget(&self) {
-        *lock(&self.verdict) = None;
+        *self.verdict.lock() = None;
     }
 
     pub fn has_refused(&self) -> bool {
-        matches!(*lock(&self.verdict), Some((_, Err(_))))
+        matches!(*self.verdict.lock(), Some((_, Err(_))))
     }
 
     /// Whether the archive was empty, so that the store may begin it.
     pub fn has_found_nothing(&self) -> bool {
-        matches!(*lock(&self.verdict), Some((_, Ok(Standing::Empty))))
+        matches!(*self.verdict.lock(), Some((_, Ok(Standing::Empty))))
     }
 
     fn within(&self, age_max: Duration) -> Option<Verdict> {
-        let (checked_at, verdict) = (*lock(&self.verdict))?;
+        let (checked_at, verdict) = (*self.verdict.lock())?;
         let age_max = if verdict.is_ok() { age_max } else { REFUSAL_KEPT };
         (checked_at.elapsed() < age_max).then_some(verdict)
     }
@@ -128,7 +128,7 @@ impl Archive {
     /// right after a check.
     pub(crate) async fn list_unless_missing(&self, partition: Partition) -> Result<Vec<File>> {
         let files = self.list(partition).await?;
-        if !files.is_empty() || lock(&self.last_check.linked).is_none() {
+        if !files.is_empty() || self.last_check.linked.lock().is_none() {
             return Ok(files);
         }
         self.examine().await?;
@@ -214,7 +214,7 @@ impl Archive {
             let verdict = self.judge(link).await?;
             // Another process may have claimed the archive in between.
             if verdict.is_ok() || self.journal()?.archive_link().await? == link {
-                *lock(&self.last_check.verdict) = Some((began_at, verdict));
+                *self.last_check.verdict.lock() = Some((began_at, verdict));
                 return Ok((link, verdict?));
             }
         }
@@ -224,12 +224,12 @@ impl Archive {
         let may_match = link.state != LinkState::Left;
         Ok(match self.read_identity().await? {
             Some(identity) if link == ArchiveLink { state: LinkState::Linked, identity } => {
-                *lock(&self.last_check.linked) = Some(identity);
+                *self.last_check.linked.lock() = Some(identity);
                 Ok(Standing::Linked)
             }
             Some(identity) if identity == link.identity => Ok(Standing::Recognised(identity)),
             Some(identity)
-                if may_match && link.state != LinkState::Linked && *lock(&self.last_check.linked) == Some(identity) =>
+                if may_match && link.state != LinkState::Linked && *self.last_check.linked.lock() == Some(identity) =>
             {
                 Ok(Standing::Recognised(identity))
             }

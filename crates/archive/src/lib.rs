@@ -44,10 +44,11 @@ mod view;
 mod writer;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 use recadero_core::events::event_types::{EventTypes, PlansByType};
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
@@ -230,9 +231,4 @@ impl Archive {
             self.parts.telemetry.emit(&TelemetryEvent::ArchiveFailed { work, detail: &error.to_string() });
         }
     }
-}
-
-/// No change under any of the archive's locks can be left half done.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,16 +1,17 @@
 //! Keeps the last listing of each partition's files.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::ids::Partition;
 use recadero_core::store::journal::JournalStatus;
 
+use crate::Archive;
 use crate::coverage::Spans;
 use crate::error::Result;
 use crate::files::File;
-use crate::{Archive, lock};
 
 /// How long a listing is used if the journal was not trimmed since.
 const LISTING_KEPT: Duration = Duration::from_secs(60);
@@ -45,18 +46,18 @@ impl Known {
 
 impl Listings {
     pub fn forget(&self, partition: Partition) {
-        lock(&self.0).remove(&partition);
+        self.0.lock().remove(&partition);
     }
 
     pub fn forget_all(&self) {
-        lock(&self.0).clear();
+        self.0.lock().clear();
     }
 }
 
 impl Archive {
     /// The files of a partition, with all that its journal has lost by trimming.
     pub(crate) async fn current_listing(&self, status: &JournalStatus) -> Result<Listing> {
-        if let Some(known) = lock(&self.listings.0).get(&status.partition)
+        if let Some(known) = self.listings.0.lock().get(&status.partition)
             && known.is_current(status, self.parts.clock.monotonic())
         {
             return Ok(known.listing.clone());
@@ -71,7 +72,7 @@ impl Archive {
         let listing = Listing { spans: Arc::new(self.spans(&files).await?), files: files.into() };
         self.report_holes(status, &self.coverage(status, &listing)?);
         let known = Known { listing: listing.clone(), status: status.clone(), listed_at };
-        lock(&self.listings.0).insert(status.partition, known);
+        self.listings.0.lock().insert(status.partition, known);
         Ok(listing)
     }
 }

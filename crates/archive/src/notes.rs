@@ -7,21 +7,22 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::clock::HOUR_MS;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::store::journal::{Erasure, Gap, JournalStatus, POSITIONS_PER_MS};
 
+use crate::Archive;
 use crate::coverage::Coverage;
 use crate::entries::{Key, Kind};
 use crate::error::{Error, Result};
 use crate::files::{File, Label};
 use crate::privacy::Privacy;
 use crate::table::{Bounds, Entry, OPENED_AT_ONCE, Scan, Writer};
-use crate::{Archive, lock};
 
 /// The number of workspaces whose erasures are kept in memory, and for how long. Reading them anew drops the expired ones.
 const KNOWN_WORKSPACES_MAX: NonZeroUsize = NonZeroUsize::new(128).expect("it is not 0");
@@ -96,7 +97,7 @@ impl Archive {
     ) -> Result<(Privacy, Vec<Gap>)> {
         let is_current =
             |it: &&Known| it.began_ms > status.writes_lost_ms && status.now_ms.abs_diff(it.began_ms) < KNOWN_FOR_MS;
-        let known = lock(&self.known_erasures.0).get(workspace).filter(is_current).cloned();
+        let known = self.known_erasures.0.lock().get(workspace).filter(is_current).cloned();
         let mut known = known.unwrap_or(Known { began_ms: status.now_ms, ..Known::default() });
         let mut unreadable = Vec::from_iter(coverage.lost_notes.iter().map(|hole| hole.period));
         let listing = Arc::downgrade(files);
@@ -111,7 +112,7 @@ impl Archive {
         known.erased_ms = erasures.iter().map(|erasure| erasure.at_ms).fold(known.erased_ms, u64::max);
         known.privacy = known.privacy.with(erasures);
         if since_ms == 0 && unreadable.is_empty() {
-            lock(&self.known_erasures.0).put(workspace.clone(), known.clone());
+            self.known_erasures.0.lock().put(workspace.clone(), known.clone());
         }
         Ok((known.privacy, unreadable))
     }

@@ -8,21 +8,22 @@
 //! If it still gets too large, it ends early for its large workspaces, and goes on for the others.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::flow::sized_cache::SizedCache;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::store::journal::{Gap, JournalStart, Record};
 
+use crate::Archive;
 use crate::entries::{add_record, is_revision};
 use crate::error::Result;
 use crate::table::{Entry, Run};
 use crate::writer::{RECORDS_PER_TURN, next_position};
-use crate::{Archive, lock};
 
 /// The size at which a tail ends before its journal does, including the records that it leaves out.
 const TAIL_BYTES_MAX: usize = 64 << 20;
@@ -70,7 +71,7 @@ impl Default for Tails {
 
 impl Tails {
     fn note_request(&self, partition: Partition, workspace: &WorkspaceId, now: Duration) {
-        let mut partitions = lock(&self.requested_at);
+        let mut partitions = self.requested_at.lock();
         let requested_at = partitions.entry(partition).or_default();
         requested_at.retain(|_, at| now < *at + READER_KEPT);
         requested_at.insert(workspace.clone(), now);
@@ -78,10 +79,10 @@ impl Tails {
 
     /// The workspaces that a tail takes from now on, during a request of one of them. `None` while there is room for all.
     fn selection(&self, partition: Partition, workspace: &WorkspaceId) -> Option<Arc<BTreeSet<WorkspaceId>>> {
-        if lock(&self.known).bytes() < SELECTIVE_FROM_BYTES {
+        if self.known.lock().bytes() < SELECTIVE_FROM_BYTES {
             return None;
         }
-        let mut partitions = lock(&self.requested_at);
+        let mut partitions = self.requested_at.lock();
         Some(Arc::new(partitions.entry(partition).or_default().keys().chain([workspace]).cloned().collect()))
     }
 }
@@ -140,7 +141,7 @@ impl Archive {
         let earlier_reads = tails.reads.load(Ordering::SeqCst);
         let _permit = tails.readers.acquire(partition).await;
         let known =
-            lock(&tails.known).get(&partition).filter(|tail| tail.takes(workspace)).cloned().unwrap_or_default();
+            tails.known.lock().get(&partition).filter(|tail| tail.takes(workspace)).cloned().unwrap_or_default();
         let now = self.parts.clock.monotonic();
         let own = known.clone().seen_by(workspace);
         if own.read > earlier_reads || own.cut_short_at.is_some_and(|at| now < at + CUT_SHORT_KEPT) {
@@ -186,7 +187,7 @@ impl Archive {
             }
             // A request that runs out of time leaves its progress to the next one.
             let shared = Arc::new(tail.clone());
-            lock(&tails.known).put(partition, shared.clone(), tail.bytes);
+            tails.known.lock().put(partition, shared.clone(), tail.bytes);
             if tail.read == read {
                 return Ok(shared.seen_by(workspace));
             }

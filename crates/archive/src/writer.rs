@@ -21,7 +21,7 @@ use crate::files::{Label, last_position};
 use crate::notes::FileWriter;
 use crate::privacy::Privacy;
 use crate::table::Entry;
-use crate::{Archive, Owner, lock};
+use crate::{Archive, Owner};
 
 /// How often the journals are looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -181,7 +181,7 @@ impl Archive {
             writer.push(entry).await?;
         }
         writer.finish().await?;
-        lock(&self.written).insert(partition, position);
+        self.written.lock().insert(partition, position);
         store.trim_journal(partition, &part, position).await?;
         self.parts.telemetry.emit(&TelemetryEvent::Archived { records: segment.records });
         if segment.unreadable > 0 {
@@ -193,7 +193,7 @@ impl Archive {
     /// Whether this process lacks a partition's newest file, and leaves the journal to a deliverer that has it. If none takes the
     /// journal in time, the file is probably lost, and waiting would lose further records.
     async fn leaves_to_others(&self, status: &JournalStatus) -> bool {
-        let written = lock(&self.written).get(&status.partition).copied().unwrap_or(0);
+        let written = self.written.lock().get(&status.partition).copied().unwrap_or(0);
         if written >= status.filed_position() || !can_wait_for_others(status, &self.parts.policy, self.parts.partitions)
         {
             return false;

@@ -22,10 +22,11 @@
 mod quiet_lanes;
 mod round_trips;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::backoff::Backoff;
 use recadero_core::ids::{LaneId, Partition};
@@ -125,7 +126,7 @@ impl CommitQueue {
         let is_urgent = commit.has_more || !matches!(commit.outcome, Outcome::Delivered);
         let group = self.group(partition);
         let starts_call = {
-            let mut queue = group.lock();
+            let mut queue = group.state.lock();
             let is_quiet = queue.quiet_lanes.contains(&commit.lane) && !self.is_hurried.load(Ordering::Relaxed);
             queue.leaves_with_append |= !is_quiet;
             queue.waiting.push(commit.lane.workspace.clone(), PendingCommit { commit, ended_at, reply });
@@ -156,7 +157,7 @@ impl CommitQueue {
     /// events may have to wait for.
     pub fn before_append<'a>(&self, partition: Partition, lanes: impl Iterator<Item = &'a LaneId>) {
         let group = self.group(partition);
-        let mut queue = group.lock();
+        let mut queue = group.state.lock();
         let were_quiet = lanes.filter(|lane| queue.quiet_lanes.remove(lane)).count();
         if were_quiet > 0 || queue.leaves_with_append {
             group.send_within(&mut queue, Duration::ZERO);
@@ -165,7 +166,7 @@ impl CommitQueue {
 
     /// Records that this process has appended the only events of lanes of this partition's group.
     pub fn mark_quiet(&self, partition: Partition, lanes: impl Iterator<Item = LaneId>) {
-        let mut queue = self.group(partition).lock();
+        let mut queue = self.group(partition).state.lock();
         for lane in lanes {
             queue.quiet_lanes.insert(lane);
         }
@@ -173,7 +174,7 @@ impl CommitQueue {
 
     /// Records that a claim has leased the only event of a lane.
     pub fn mark_claimed(&self, partition: Partition, lane: &LaneId) {
-        self.group(partition).lock().quiet_lanes.record_claim(lane, Instant::now());
+        self.group(partition).state.lock().quiet_lanes.record_claim(lane, Instant::now());
     }
 
     /// While the queue is hurried, no lane counts as quiet. The outcomes that wait when it begins are sent at once.
@@ -181,7 +182,7 @@ impl CommitQueue {
         let was_hurried = self.is_hurried.swap(is_hurried, Ordering::Relaxed);
         if is_hurried && !was_hurried {
             for group in self.groups.iter() {
-                group.send_within(&mut group.lock(), Duration::ZERO);
+                group.send_within(&mut group.state.lock(), Duration::ZERO);
             }
         }
     }
@@ -200,7 +201,7 @@ impl CommitQueue {
                 let _ = tokio::time::timeout_at(at, group.flush.notified()).await;
             }
             let mut commits = {
-                let mut queue = group.lock();
+                let mut queue = group.state.lock();
                 let commits = queue.take_call();
                 queue.idle_senders -= 1;
                 if commits.is_empty() {
@@ -221,7 +222,7 @@ impl CommitQueue {
                 // The worker may have been stopped. The store has the outcome in any case.
                 let _ = pending.reply.send(result);
             }
-            group.lock().idle_senders += 1;
+            group.state.lock().idle_senders += 1;
         }
     }
 
@@ -232,7 +233,7 @@ impl CommitQueue {
             let started_at = Instant::now();
             match self.call(commits).await {
                 Ok(results) => {
-                    self.group(partition).lock().round_trips.end(started_at, Instant::now());
+                    self.group(partition).state.lock().round_trips.end(started_at, Instant::now());
                     return results;
                 }
                 Err(StoreError::Refused(_)) => return self.commit_one_by_one(commits).await,
@@ -332,12 +333,7 @@ impl GroupQueue {
 
     /// When the commits stop waiting for others. `None` if they are not waiting.
     fn waits_until(&self) -> Option<Instant> {
-        self.lock().leaves_at().filter(|at| *at > Instant::now())
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, QueueState> {
-        // No code under this lock can panic in the middle of a change, so the state is consistent even if poisoned.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().leaves_at().filter(|at| *at > Instant::now())
     }
 }
 

@@ -6,8 +6,9 @@
 //! store sent it.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use recadero_core::flow::sized_cache::SizedCache;
 use recadero_core::ids::{EndpointId, LaneId, WorkspaceId};
 use recadero_core::store::append::Append;
@@ -42,7 +43,7 @@ impl KnownConfigs {
 
     /// The configuration that the store has last sent for a lane's endpoint. Only the store knows whether it still holds.
     pub fn latest(&self, lane: &LaneId) -> Option<CachedConfig> {
-        self.lock().get(&(lane.workspace.clone(), lane.endpoint.clone())).cloned()
+        self.0.lock().get(&(lane.workspace.clone(), lane.endpoint.clone())).cloned()
     }
 
     /// Records a configuration that the store has sent with the reply to this append.
@@ -54,7 +55,7 @@ impl KnownConfigs {
 
     pub fn put(&self, lane: &LaneId, cached: CachedConfig) {
         let key = (lane.workspace.clone(), lane.endpoint.clone());
-        let mut cache = self.lock();
+        let mut cache = self.0.lock();
         let is_same = |known: &CachedConfig| {
             known.routing_version == cached.routing_version && Arc::ptr_eq(&known.config, &cached.config)
         };
@@ -62,10 +63,6 @@ impl KnownConfigs {
             let bytes = cached.config.memory_bytes();
             cache.put(key, cached, bytes);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Cache> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -10,9 +10,10 @@
 //! would make small events wait.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::ids::{EndpointId, LaneId, WorkspaceId};
 use recadero_core::store::lease::{Lease, Postponement, Token};
 use tokio::sync::Notify;
@@ -91,16 +92,12 @@ pub fn bytes_of(lease: &Lease) -> Option<usize> {
 impl LargeEvents {
     /// Returns `None` if the lane has to [`wait`].
     pub fn try_begin(&self, lane: &LaneId, bytes: usize) -> Option<AttemptBytes<'_>> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if !state.end_reservation(lane) && !state.in_flight.has_room_for_lane(lane) {
             return None;
         }
         state.in_flight.add(lane, bytes);
         Some(AttemptBytes { events: self, lane: lane.clone(), bytes })
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -112,7 +109,7 @@ pub async fn wait(context: &WorkerContext, lease: Box<Lease>, bytes: usize) {
     tracing::debug!(%lane, bytes, "attempt waits for memory");
     // After an error, the lane may still be leased. It resumes all the same, or its lease ends.
     let _ = context.components.store.postpone(&[(lane.clone(), token)], WAIT).await;
-    context.large_events.state().add_waiting(&lane, token, bytes);
+    context.large_events.state.lock().add_waiting(&lane, token, bytes);
     context.large_events.has_changed.notify_one();
 }
 
@@ -122,21 +119,21 @@ pub async fn run(context: Arc<WorkerContext>, on_ready: impl Fn(Vec<LaneId>), st
     let mut stop = std::pin::pin!(stop);
     let mut extended_at = Instant::now();
     loop {
-        let is_idle = events.state().is_idle();
+        let is_idle = events.state.lock().is_idle();
         tokio::select! {
             biased;
             () = &mut stop => break,
             () = events.has_changed.notified() => {}
             () = tokio::time::sleep(RESERVED_FOR), if !is_idle => {}
         }
-        let resuming = events.state().take_resuming(Instant::now());
+        let resuming = events.state.lock().take_resuming(Instant::now());
         if !resuming.is_empty() {
             claims::give_back(context.clone(), resuming.clone()).await;
             on_ready(resuming.into_iter().map(|(lane, _)| lane).collect());
         }
         if extended_at.elapsed() >= WAIT.wait / 2 {
             extended_at = Instant::now();
-            let mut leases = events.state().leases();
+            let mut leases = events.state.lock().leases();
             if !leases.is_empty() {
                 tracing::warn!(lanes = leases.len(), "large events wait for memory");
             }
@@ -146,13 +143,13 @@ pub async fn run(context: Arc<WorkerContext>, on_ready: impl Fn(Vec<LaneId>), st
             }
         }
     }
-    let leases = events.state().leases();
+    let leases = events.state.lock().leases();
     claims::give_back(context.clone(), leases).await;
 }
 
 impl Drop for AttemptBytes<'_> {
     fn drop(&mut self) {
-        let mut state = self.events.state();
+        let mut state = self.events.state.lock();
         state.in_flight.remove(&self.lane, self.bytes);
         // This comes first, or a busy lane would take the memory again for its next event.
         state.reserve_for_waiting(Instant::now());
@@ -304,13 +301,13 @@ mod tests {
                 let lane = LaneId { index, ..lane("a", endpoint) };
                 match events.try_begin(&lane, 1 << 20) {
                     Some(attempt) => attempts.push(attempt),
-                    None => events.state().add_waiting(&lane, Token(1), 1 << 20),
+                    None => events.state.lock().add_waiting(&lane, Token(1), 1 << 20),
                 }
             }
             attempts
         };
         let resuming = || {
-            let lanes = events.state().take_resuming(Instant::now());
+            let lanes = events.state.lock().take_resuming(Instant::now());
             Vec::from_iter(lanes.iter().map(|(lane, _)| lane.endpoint.to_string()))
         };
         let mut slow = begin("ep_slow", 300);

@@ -6,10 +6,11 @@
 //! Ownership only decides which deliverer polls a partition and is woken for its lanes. Leases alone decide which one
 //! works on a lane.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
+use parking_lot::RwLock;
 use recadero_core::ids::{Partition, fnv1a};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::store::{Store, StoreError};
@@ -51,13 +52,13 @@ impl Members {
 
     /// The owner of a partition. `None` if no deliverer is alive.
     pub fn owner(&self, partition: Partition) -> Option<String> {
-        self.ownership.read().unwrap_or_else(PoisonError::into_inner).owner(partition).map(str::to_owned)
+        self.ownership.read().owner(partition).map(str::to_owned)
     }
 
     /// Whether this process owns a partition.
     pub fn is_mine(&self, partition: Partition) -> bool {
         let Some(own_name) = &self.own_name else { return false };
-        let ownership = self.ownership.read().unwrap_or_else(PoisonError::into_inner);
+        let ownership = self.ownership.read();
         ownership.owner(partition).is_none_or(|owner| owner == own_name)
     }
 
@@ -69,7 +70,7 @@ impl Members {
 
     /// The other live deliverers.
     pub(crate) fn others(&self) -> Vec<String> {
-        let ownership = self.ownership.read().unwrap_or_else(PoisonError::into_inner);
+        let ownership = self.ownership.read();
         ownership.alive.iter().filter(|name| Some(name.as_str()) != self.own_name()).cloned().collect()
     }
 
@@ -104,11 +105,11 @@ impl Members {
     /// are never found, so the store then counts as unavailable.
     pub(crate) fn set_poll_refusal(&self, error: Option<&StoreError>) {
         let detail = error.map(|error| format!("cannot poll for due lanes: {error}"));
-        *self.poll_refusal.write().unwrap_or_else(PoisonError::into_inner) = detail;
+        *self.poll_refusal.write() = detail;
     }
 
     fn update(&self, alive: Vec<String>) {
-        let mut ownership = self.ownership.write().unwrap_or_else(PoisonError::into_inner);
+        let mut ownership = self.ownership.write();
         if ownership.alive != alive {
             tracing::info!(deliverers = alive.len(), "live deliverers changed");
             *ownership = Ownership::new(alive, self.partitions);
@@ -128,7 +129,7 @@ impl Members {
             let is_away = self.is_leaving.load(Ordering::Relaxed) || self.is_aside.load(Ordering::Relaxed);
             let name = if is_away { None } else { self.own_name() };
             let reply = store.heartbeat(name).await;
-            let poll_refusal = || self.poll_refusal.read().unwrap_or_else(PoisonError::into_inner).clone();
+            let poll_refusal = || self.poll_refusal.read().clone();
             let detail = reply.as_ref().err().map(ToString::to_string).or_else(poll_refusal);
             if reported.as_ref() != Some(&detail) {
                 telemetry.emit(&TelemetryEvent::Store { connected: detail.is_none(), detail: detail.as_deref() });

@@ -8,10 +8,10 @@
 //! Rejected: storing the time with the lane, which would make every commit more expensive.
 
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::ids::LaneId;
 
 /// The maximum number of lanes.
@@ -29,12 +29,12 @@ impl Default for Predecessors {
 impl Predecessors {
     /// When the last attempt ended. `None` if the lane was empty after it.
     pub fn get(&self, lane: &LaneId) -> Option<Duration> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(lane).copied()
+        self.0.lock().get(lane).copied()
     }
 
     /// Records when the last attempt ended; `None` if the lane is empty now.
     pub fn set(&self, lane: LaneId, ended_at: Option<Duration>) {
-        let mut lanes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lanes = self.0.lock();
         match ended_at {
             None => lanes.pop(&lane),
             Some(ended_at) => lanes.put(lane, ended_at),

@@ -12,11 +12,12 @@ mod isolate_poison;
 mod parts;
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use parking_lot::Mutex;
 use recadero_core::events::event::{Event, Rejection, check_ids_of_format_3, reject_id_conflict};
 use recadero_core::events::event_types::{EventTypes, PlansByType};
 use recadero_core::events::sources::Sources;
@@ -99,12 +100,6 @@ struct PreparedEvent {
     parts: Mutex<Parts>,
     /// Whether the last append has left the event for a later batch.
     is_unfinished: AtomicBool,
-}
-
-impl PreparedEvent {
-    fn parts(&self) -> MutexGuard<'_, Parts> {
-        self.parts.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 struct AppendResult {

@@ -6,9 +6,9 @@
 //! does not want it.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::AppendStore;
 use recadero_core::store::condition_counts::{ConditionCounts, EndpointCounts};
@@ -40,7 +40,7 @@ impl ConditionTally {
         if verdicts.is_empty() {
             return;
         }
-        let mut sums = self.sums();
+        let mut sums = self.sums.lock();
         if sums.is_empty() {
             self.has_counts.notify_one();
         }
@@ -67,16 +67,12 @@ impl ConditionTally {
     }
 
     async fn save(&self, store: &dyn AppendStore) {
-        let sums = std::mem::take(&mut *self.sums()).into_iter();
+        let sums = std::mem::take(&mut *self.sums.lock()).into_iter();
         let counts: Vec<_> =
             sums.map(|((workspace, endpoint), counts)| EndpointCounts { workspace, endpoint, counts }).collect();
         if !counts.is_empty() {
             // A failed call may have counted, so it is not repeated. The next append reports a store that fails.
             let _ = store.count_conditions(&counts).await;
         }
-    }
-
-    fn sums(&self) -> MutexGuard<'_, Sums> {
-        self.sums.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

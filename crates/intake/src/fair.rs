@@ -14,9 +14,9 @@
 //! - Deficit round-robin, which has to keep the turns of workspaces whose events come and go.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::ids::WorkspaceId;
 use tokio::time::Instant;
 
@@ -26,7 +26,7 @@ pub(super) struct Pause(Mutex<Option<Instant>>);
 
 impl Pause {
     pub(super) fn begin(&self, duration: Duration) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now() + duration);
+        *self.0.lock() = Some(Instant::now() + duration);
     }
 
     /// Waits for the end of a pause, if there is one.
@@ -38,7 +38,7 @@ impl Pause {
 
     /// When the pause ends, or `None` if there is none.
     pub(super) fn ends_at(&self) -> Option<Instant> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).filter(|end| *end > Instant::now())
+        self.0.lock().filter(|end| *end > Instant::now())
     }
 }
 

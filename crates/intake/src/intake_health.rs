@@ -9,8 +9,8 @@
 //! Rejected: a metric per queue. An operator who is called at night has one question, and the log has the details.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use recadero_core::observe::telemetry::{IntakeStop, Telemetry, TelemetryEvent};
 use recadero_core::publisher::BrokerError;
 use recadero_core::store::StoreError;
@@ -80,7 +80,7 @@ impl IntakeHealth {
 
     /// Records how many rejected messages of a queue are unpublished, and the last error if publishing fails.
     pub(super) fn update_rejects(&self, queue: usize, held: usize, failure: Option<&str>) {
-        let mut rejects = self.rejects.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut rejects = self.rejects.lock();
         match failure {
             Some(failure) => rejects.by_queue.insert(queue, (held, failure.to_owned())),
             None => rejects.by_queue.remove(&queue),
@@ -95,7 +95,7 @@ impl IntakeHealth {
 
     /// Whether the store did not accept the last events of this queue.
     pub(super) fn is_stopped(&self, queue: usize) -> bool {
-        let status = self.store.lock().unwrap_or_else(PoisonError::into_inner);
+        let status = self.store.lock();
         status.errors.get(&queue).is_some_and(Option::is_some)
     }
 
@@ -111,7 +111,7 @@ impl IntakeHealth {
 /// queue has it. After that, the first error of the remaining ones is reported. The lock is held while reporting, which
 /// keeps the reports in order.
 fn update(status: &Mutex<SharedStatus>, queue: usize, error: Option<String>, report: impl FnOnce(Option<&str>)) {
-    let mut status = status.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut status = status.lock();
     status.errors.insert(queue, error);
     let reported = status
         .reported
@@ -144,7 +144,7 @@ mod tests {
                 TelemetryEvent::Intake { is_running, detail, .. } => ("store", is_running, detail),
                 _ => panic!("{signal:?}"),
             };
-            self.0.lock().unwrap().push(format!("{name} {is_ok} {}", detail.unwrap_or("-")));
+            self.0.lock().push(format!("{name} {is_ok} {}", detail.unwrap_or("-")));
         }
     }
 
@@ -155,7 +155,7 @@ mod tests {
         let intake_health = IntakeHealth::new(3, Telemetry::new([sink]));
         let broker_error = |detail: &str| BrokerError::Unavailable(detail.to_owned());
         let expect = |expected: &[String]| {
-            let recorded = std::mem::take(&mut *recording.0.lock().unwrap());
+            let recorded = std::mem::take(&mut *recording.0.lock());
             assert_eq!(recorded, expected);
         };
         intake_health.update_broker(0, None);

@@ -10,9 +10,9 @@
 //! Rejected: AMQP's property `timestamp`, which publishers do not have to set.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// If a subscription has received nothing for this long, another process is the active consumer.
@@ -40,27 +40,23 @@ struct Position {
 }
 
 impl QueuePositions {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<usize, Position>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Records that a subscription has begun.
     pub fn subscribe(&self, queue: usize) {
-        let mut positions = self.lock();
+        let mut positions = self.0.lock();
         let position = positions.entry(queue).or_default();
         (position.subscribed_at, position.is_active) = (Some(Instant::now()), false);
     }
 
     /// Records that a subscription has ended. Its unacknowledged messages return to the queue.
     pub fn unsubscribe(&self, queue: usize) {
-        let mut positions = self.lock();
+        let mut positions = self.0.lock();
         let position = positions.entry(queue).or_default();
         (position.subscribed_at, position.held) = (None, 0);
     }
 
     /// Records that messages were received.
     pub fn receive(&self, queue: usize, count: usize) {
-        let mut positions = self.lock();
+        let mut positions = self.0.lock();
         let position = positions.entry(queue).or_default();
         position.is_active = true;
         position.held += count as u64;
@@ -68,7 +64,7 @@ impl QueuePositions {
 
     /// Records that received messages have left the queue.
     pub fn leave(&self, queue: usize, count: usize) {
-        let mut positions = self.lock();
+        let mut positions = self.0.lock();
         let position = positions.entry(queue).or_default();
         position.left += count as u64;
         position.held = position.held.saturating_sub(count as u64);
@@ -76,7 +72,7 @@ impl QueuePositions {
 
     /// How long the oldest message has waited, at least. `ready` messages were not delivered to a consumer.
     pub fn lag(&self, queue: usize, ready: u64) -> Duration {
-        self.lock().entry(queue).or_default().lag(ready, Instant::now())
+        self.0.lock().entry(queue).or_default().lag(ready, Instant::now())
     }
 }
 
@@ -156,7 +152,7 @@ mod tests {
         for ready in 1..3 * CHECKS_MAX as u64 {
             after(&positions, 1, ready).await;
         }
-        assert!(positions.lock()[&0].checks.len() <= CHECKS_MAX);
+        assert!(positions.0.lock()[&0].checks.len() <= CHECKS_MAX);
         assert_eq!(after(&positions, 1, 1).await, 3 * CHECKS_MAX as u64 - 1);
         positions.leave(0, 1);
         assert_eq!(after(&positions, 1, 0).await, 0);

@@ -3,8 +3,9 @@
 //! Entries may be outdated. The store checks the routing version of every event and returns the current routing if it
 //! differs. The cache therefore needs no invalidation, only a bound.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::flow::sized_cache::SizedCache;
 use recadero_core::ids::WorkspaceId;
@@ -31,17 +32,13 @@ impl RoutingCache {
 
     /// Returns the cached routing, or one with version 0, which never matches the current version in the store.
     pub(super) fn get(&self, workspace: &WorkspaceId) -> Arc<RoutingTable> {
-        self.lock().get(workspace).cloned().unwrap_or_default()
+        self.tables.lock().get(workspace).cloned().unwrap_or_default()
     }
 
     pub(super) fn put(&self, workspace: WorkspaceId, routing: Routing) {
         let routes: usize = routing.routes.iter().map(|route| ROUTE_BYTES + TYPE_BYTES * route.events.len()).sum();
         let bytes = WORKSPACE_BYTES + routes + CONDITION_BYTES * routing.conditions_size();
-        self.lock().put(workspace, Arc::new(RoutingTable::new(routing, &self.types)), bytes);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, SizedCache<WorkspaceId, Arc<RoutingTable>>> {
-        self.tables.lock().expect("nothing panics while it holds this lock")
+        self.tables.lock().put(workspace, Arc::new(RoutingTable::new(routing, &self.types)), bytes);
     }
 }
 

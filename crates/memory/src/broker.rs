@@ -7,9 +7,10 @@
 //! Rejected: running `recadero dev` without a broker, which would exercise different code from production.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use recadero_core::broker::{Broker, QueueDepth, Subscription};
 use recadero_core::message::{Message, Tag};
 use recadero_core::publisher::{BrokerError, OUTCOMES, OutgoingMessage, Publisher};
@@ -52,17 +53,17 @@ impl LocalBroker {
 
     /// The rejected messages, oldest first.
     pub fn rejected(&self) -> Vec<OutgoingMessage> {
-        self.0.lock().rejected.iter().cloned().collect()
+        self.0.state.lock().rejected.iter().cloned().collect()
     }
 
     /// The published outcomes, oldest first.
     pub fn outcomes(&self) -> Vec<OutgoingMessage> {
-        self.0.lock().outcomes.iter().cloned().collect()
+        self.0.state.lock().outcomes.iter().cloned().collect()
     }
 
     /// The number of ready and of unacknowledged messages in the queue.
     pub fn depth(&self) -> (usize, usize) {
-        let state = self.0.lock();
+        let state = self.0.state.lock();
         (state.ready.len(), state.unacked.len())
     }
 }
@@ -77,7 +78,7 @@ impl Broker for LocalBroker {
         if queue != 0 {
             return Err(BrokerError::Refused(format!("queue {queue} does not exist")));
         }
-        let mut state = self.0.lock();
+        let mut state = self.0.state.lock();
         state.next_id += 1;
         let id = state.next_id;
         state.subscriptions.insert(id);
@@ -107,11 +108,11 @@ impl Publisher for LocalBroker {
 #[async_trait]
 impl RejectedMessages for LocalBroker {
     async fn list(&self, skip: usize, limit: usize) -> Result<Vec<Message>, BrokerError> {
-        Ok(self.0.lock().rejected.iter().skip(skip).take(limit).cloned().map(to_message).collect())
+        Ok(self.0.state.lock().rejected.iter().skip(skip).take(limit).cloned().map(to_message).collect())
     }
 
     async fn replay(&self, exchange: &str, wanted: Option<&str>, limit: usize) -> Result<ReplayResult, BrokerError> {
-        let mut state = self.0.lock();
+        let mut state = self.0.state.lock();
         let all = std::mem::take(&mut state.rejected);
         let (mut selected, mut remaining) = (Vec::new(), VecDeque::new());
         for message in all {
@@ -148,12 +149,8 @@ fn to_dead_letter(message: &Message) -> OutgoingMessage {
 }
 
 impl Shared {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("nothing panics while it holds this lock")
-    }
-
     fn publish(&self, messages: Vec<OutgoingMessage>) -> Result<(), BrokerError> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         for message in messages {
             match message.exchange.as_str() {
                 REJECTED => push_bounded(&mut state.rejected, message),
@@ -220,7 +217,7 @@ impl Subscription for LocalSubscription {
             // Enabled before checking the queue, so a message that arrives in between still wakes this task.
             let mut changed = std::pin::pin!(self.shared.changed.notified());
             changed.as_mut().enable();
-            let taken = self.shared.lock().deliver(self.id, self.prefetch, limit);
+            let taken = self.shared.state.lock().deliver(self.id, self.prefetch, limit);
             if !taken.is_empty() {
                 return Ok(taken);
             }
@@ -233,7 +230,7 @@ impl Subscription for LocalSubscription {
     }
 
     async fn ack(&mut self, up_to: Tag) -> Result<(), BrokerError> {
-        let mut state = self.shared.lock();
+        let mut state = self.shared.state.lock();
         while state.unacked.front().is_some_and(|message| message.tag <= up_to) {
             state.unacked.pop_front();
         }
@@ -243,13 +240,13 @@ impl Subscription for LocalSubscription {
     }
 
     async fn ack_each(&mut self, tags: &[Tag]) -> Result<(), BrokerError> {
-        self.shared.lock().unacked.retain(|message| !tags.contains(&message.tag));
+        self.shared.state.lock().unacked.retain(|message| !tags.contains(&message.tag));
         self.shared.changed.notify_waiters();
         Ok(())
     }
 
     async fn dead_letter(&mut self, tags: &[Tag]) -> Result<(), BrokerError> {
-        let mut state = self.shared.lock();
+        let mut state = self.shared.state.lock();
         let unacked = std::mem::take(&mut state.unacked).into_iter();
         let (dead_letters, remaining): (VecDeque<Message>, _) =
             unacked.partition(|message| tags.contains(&message.tag));
@@ -263,7 +260,7 @@ impl Subscription for LocalSubscription {
 
 impl Drop for LocalSubscription {
     fn drop(&mut self) {
-        self.shared.lock().unsubscribe(self.id);
+        self.shared.state.lock().unsubscribe(self.id);
         self.shared.changed.notify_waiters();
     }
 }

@@ -27,8 +27,9 @@ mod queries;
 mod replays;
 mod state;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use recadero_core::clock::Clock;
 use recadero_core::memory_pressure::report::Footprint;
 use recadero_core::settings::policy::Policy;
@@ -65,8 +66,7 @@ impl MemoryStore {
 
     /// Starts an operation. It has the store to itself until the guard is dropped.
     fn lock(&self) -> MutexGuard<'_, State> {
-        // After a panic the data is still usable, and the other callers must not fail because of it.
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         state.now_ms = self.clock.unix_ms();
         state
     }

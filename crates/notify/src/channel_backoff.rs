@@ -5,9 +5,9 @@
 //! postponed.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::backoff::Backoff;
 use recadero_core::reporting::notice::Channel;
 use tokio::time::Instant;
@@ -29,30 +29,26 @@ struct Pause {
 impl ChannelBackoff {
     /// The time until a channel's pause ends, or `None` if the channel can be used.
     pub fn remaining(&self, channel: Channel) -> Option<Duration> {
-        let until = self.lock().get(&channel)?.until;
+        let until = self.0.lock().get(&channel)?.until;
         Some(until.saturating_duration_since(Instant::now())).filter(|left| !left.is_zero())
     }
 
     /// Resets the pause, because the channel accepted a notice or refused only that notice.
     pub fn record_available(&self, channel: Channel) {
-        self.lock().remove(&channel);
+        self.0.lock().remove(&channel);
     }
 
     /// Starts a pause. Failures that are reported during a pause do not extend it, because several notices can fail at
     /// the same time.
     pub fn record_unavailable(&self, channel: Channel) {
         let now = Instant::now();
-        let mut pauses = self.lock();
+        let mut pauses = self.0.lock();
         let pause = pauses
             .entry(channel)
             .or_insert_with(|| Pause { backoff: Backoff::new(PAUSE_FIRST, PAUSE_MAX), until: now });
         if pause.until <= now {
             pause.until = now + pause.backoff.next_delay();
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Channel, Pause>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,9 +4,9 @@
 //! for each process.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::reporting::notice::Channel;
@@ -43,7 +43,7 @@ impl OwnerPace {
             return Ok(());
         }
         let (key, now) = ((workspace.clone(), channel), Instant::now());
-        let wait = self.not_before().get(&key).map(|at| at.saturating_duration_since(now)).unwrap_or_default();
+        let wait = self.not_before.lock().get(&key).map(|at| at.saturating_duration_since(now)).unwrap_or_default();
         if !wait.is_zero() {
             let has_place = self.queued.try_consume(key, 1, now - self.started).is_ok();
             return Err(wait.max(if has_place { CHAT_INTERVAL } else { OWNER_RATE_DELAY }));
@@ -57,15 +57,11 @@ impl OwnerPace {
 
     /// Admits no notice for some time.
     pub fn pause(&self, workspace: &WorkspaceId, channel: Channel, wait: Duration) {
-        let (mut not_before, now) = (self.not_before(), Instant::now());
+        let (mut not_before, now) = (self.not_before.lock(), Instant::now());
         if not_before.len() == not_before.capacity() {
             not_before.retain(|_, at| *at > now);
         }
         let at = not_before.entry((workspace.clone(), channel)).or_insert(now);
         *at = (now + wait).max(*at);
-    }
-
-    fn not_before(&self) -> MutexGuard<'_, HashMap<Key, Instant>> {
-        self.not_before.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

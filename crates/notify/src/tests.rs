@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Mutex;
 
+use parking_lot::Mutex;
 use recadero_core::clock::{Clock, TimeSource};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::policy::Policy;
@@ -38,7 +38,7 @@ impl SlowChannel {
     }
 
     fn sent_counts(&self) -> Vec<usize> {
-        self.sent.lock().unwrap().values().copied().collect()
+        self.sent.lock().values().copied().collect()
     }
 }
 
@@ -46,7 +46,7 @@ impl SlowChannel {
 impl NotificationChannel for SlowChannel {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
         sleep(self.send_time).await;
-        *self.sent.lock().unwrap().entry(notice.id.clone()).or_default() += 1;
+        *self.sent.lock().entry(notice.id.clone()).or_default() += 1;
         Ok(SendResult::Sent)
     }
 }
@@ -134,7 +134,7 @@ struct RecoveringChannel(Mutex<(usize, Vec<String>)>);
 #[async_trait]
 impl NotificationChannel for RecoveringChannel {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
-        let (failures_left, sent) = &mut *self.0.lock().unwrap();
+        let (failures_left, sent) = &mut *self.0.lock();
         if *failures_left > 0 {
             *failures_left -= 1;
             return Err(SendFailure::ChannelUnavailable("connection refused".to_owned()));
@@ -159,7 +159,7 @@ async fn notices_of_an_endpoint_arrive_in_order_also_after_a_failure() {
         tokio::join!(running, async {
             if sent_before > 0 {
                 sleep(Duration::from_millis(500)).await;
-                channel.0.lock().unwrap().0 = failures;
+                channel.0.lock().0 = failures;
             }
             for epoch in (2..12).step_by(2) {
                 store.enable(&workspace, &endpoint, false).await.unwrap();
@@ -170,7 +170,7 @@ async fn notices_of_an_endpoint_arrive_in_order_also_after_a_failure() {
             sleep(Duration::from_secs(60)).await;
             stop.cancel();
         });
-        assert_eq!(channel.0.lock().unwrap().1, recorded, "{sent_before} {failures}");
+        assert_eq!(channel.0.lock().1, recorded, "{sent_before} {failures}");
     }
 }
 

@@ -4,9 +4,9 @@
 //! operation that the server refuses for another reason, or only in one partition, would otherwise fail in silence.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::StoreError;
 
@@ -45,7 +45,7 @@ impl Failures {
     fn count(&self, operation: StoreOperation, has_failed: bool, now: Duration) -> Option<u64> {
         match operation {
             StoreOperation::Heartbeat => {
-                let mut state = self.state();
+                let mut state = self.0.lock();
                 state.is_outage = has_failed;
                 state.operations.retain(|_, series| !has_failed && now.saturating_sub(series.last_at) < INTERVAL);
                 None
@@ -55,7 +55,7 @@ impl Failures {
             // A success does not end a series: it may have been in another partition.
             _ if !has_failed => None,
             _ => {
-                let mut state = Some(self.state()).filter(|state| !state.is_outage)?;
+                let mut state = Some(self.0.lock()).filter(|state| !state.is_outage)?;
                 let first = Series { last_at: now, report_at: now + FAILING_FOR, count: 0 };
                 let series = state.operations.entry(operation).or_insert(first);
                 (series.last_at, series.count) = (now, series.count + 1);
@@ -65,10 +65,6 @@ impl Failures {
                 })
             }
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -84,10 +84,11 @@ mod scans;
 mod schema;
 mod scripts;
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::leases::clock_steps::ClockWatch;

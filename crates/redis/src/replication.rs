@@ -21,10 +21,10 @@ mod replicas;
 pub(crate) mod watch;
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
+use parking_lot::Mutex;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::observe::telemetry::{DurabilityGap, Telemetry, TelemetryEvent};
 use recadero_core::store::{Result, StoreError};
@@ -81,7 +81,7 @@ impl Replication {
 
     /// Whether writes have to be confirmed.
     pub fn is_needed(&self) -> bool {
-        let state = self.state();
+        let state = self.state.lock();
         state.is_refused != Some(true) && state.alone_at.is_none_or(|at| at.elapsed() >= ALONE_FOR)
     }
 
@@ -123,7 +123,7 @@ impl Replication {
     pub async fn observe(&self, connector: &Connector, connection: &Connection, tries_wait: bool) -> Result<()> {
         let (primaries, began_at) = (connection.primaries(), Instant::now());
         let is_tried = {
-            let state = self.state();
+            let state = self.state.lock();
             let has_replicas = state.primaries.values().any(|replicas| !replicas.is_empty());
             state.is_refused == Some(true)
                 || tries_wait && state.is_refused.is_none() && (has_replicas || connector.has_failovers())
@@ -132,7 +132,7 @@ impl Replication {
             primaries.iter().map(|primary| self.step(connector, connection, primary, &[], is_tried.then_some(0)));
         let steps = join_all(steps).await;
         let is_settled = steps.iter().all(|step| matches!(step, Ok(Progress::Confirmed)));
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if !connection.is_outdated() {
             state.primaries.retain(|address, _| primaries.iter().any(|primary| primary.address == *address));
         }
@@ -222,7 +222,7 @@ impl Replication {
             }
             replicas.are_enough(count)
         });
-        self.report_missing(&mut self.state());
+        self.report_missing(&mut self.state.lock());
         Ok(are_enough)
     }
 
@@ -240,7 +240,7 @@ impl Replication {
 
     fn set_refused(&self, detail: Option<&str>) {
         let is_open = detail.is_some();
-        if self.state().is_refused.replace(is_open).unwrap_or(false) != is_open {
+        if self.state.lock().is_refused.replace(is_open).unwrap_or(false) != is_open {
             self.telemetry.emit(&TelemetryEvent::Durability { gap: DurabilityGap::WaitRefused, is_open, detail });
         }
     }
@@ -261,7 +261,7 @@ impl Replication {
     }
 
     fn with_replicas<T>(&self, primary: &Primary, change: impl FnOnce(&mut Replicas) -> T) -> T {
-        change(self.state().primaries.entry(primary.address.clone()).or_default())
+        change(self.state.lock().primaries.entry(primary.address.clone()).or_default())
     }
 
     /// The same for the server that has reported `status`. Another connection to its address may lead to another server.
@@ -270,10 +270,6 @@ impl Replication {
             replicas.select(status, self.started_at.elapsed());
             change(replicas)
         })
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -14,10 +14,11 @@
 pub(crate) mod scripts;
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
@@ -91,7 +92,7 @@ struct Account {
 
 impl Scans {
     fn account(&self, workspace: &WorkspaceId, kind: Scan) -> Arc<Account> {
-        let mut accounts = self.accounts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut accounts = self.accounts.lock();
         if accounts.len() >= ACCOUNTS_MAX {
             accounts.retain(|_, account| Arc::strong_count(account) > 1);
         }
@@ -188,7 +189,7 @@ impl RedisStore {
     {
         let scans = self.scans.clone();
         let path = (workspace.clone(), endpoint.clone());
-        if !scans.in_background.lock().unwrap_or_else(PoisonError::into_inner).insert(path.clone()) {
+        if !scans.in_background.lock().insert(path.clone()) {
             return;
         }
         let rest = rest(self.clone(), workspace.clone(), endpoint.clone());
@@ -197,7 +198,7 @@ impl RedisStore {
                 let (workspace, endpoint) = &path;
                 tracing::warn!(%workspace, %endpoint, %error, "the removal of events was interrupted and will continue");
             }
-            scans.in_background.lock().unwrap_or_else(PoisonError::into_inner).remove(&path);
+            scans.in_background.lock().remove(&path);
         });
     }
 

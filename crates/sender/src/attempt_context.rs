@@ -4,8 +4,9 @@
 //! so the context is a task-local variable of that future.
 
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use parking_lot::{Mutex, MutexGuard};
 use recadero_core::attempts::attempt::{ConnectTimes, Shortage};
 use recadero_core::attempts::egress::{Cause, Fault, Network, Reach, Stage};
 use recadero_core::ids::WorkspaceId;
@@ -74,17 +75,17 @@ impl AttemptContext {
 
     /// Takes the lookup permit, if the attempt waited for one.
     pub fn take_lookup_permit(&self) -> Option<LookupPermit> {
-        self.lookup_permit.lock().unwrap_or_else(PoisonError::into_inner).take()
+        self.lookup_permit.lock().take()
     }
 
     /// How long the phases of the last connection took.
     pub fn connect_times(&self) -> ConnectTimes {
-        *self.connect_times.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.connect_times.lock()
     }
 
     /// Records how long a phase took.
     pub fn record_time(&self, record: impl FnOnce(&mut ConnectTimes)) {
-        record(&mut self.connect_times.lock().unwrap_or_else(PoisonError::into_inner));
+        record(&mut self.connect_times.lock());
     }
 
     /// Records the connection that was opened. The client reports it only if it is still open when the request begins.
@@ -109,17 +110,17 @@ impl AttemptContext {
 
     /// Records for which server of the operator the connection waits from now on.
     pub fn set_awaited(&self, awaited: Option<Awaited>) {
-        *self.awaited.lock().unwrap_or_else(PoisonError::into_inner) = awaited;
+        *self.awaited.lock() = awaited;
     }
 
     /// The server of the operator for which the connection waits, or waited when it was abandoned.
     pub fn awaited(&self) -> Option<Awaited> {
-        *self.awaited.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.awaited.lock()
     }
 
     /// Locks the progress of the new connection.
     pub fn progress(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        self.progress.lock()
     }
 
     /// How far the new connection got. `cause` is that of the failure, if there was one.

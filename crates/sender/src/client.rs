@@ -7,7 +7,6 @@
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
 use std::pin::Pin;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use http::{HeaderMap, Method, Response, Uri};
@@ -16,6 +15,7 @@ use hyper::rt::{Sleep, Timer};
 use hyper_util::client::legacy;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::webhook::IDLE_MAX;
 use recadero_core::webhook::challenge::WEBHOOK_CHALLENGE;
 use recadero_core::webhook::header_names::LOWER_CASE;
@@ -121,7 +121,7 @@ impl Client {
         let response = match connections {
             Connections::Pooled => self.pooled.request(post),
             Connections::PooledAt(address) => {
-                let mut pools = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut pools = self.by_address.lock();
                 pools.get_or_insert(address, || self.builder.build(self.connector.clone())).request(post)
             }
             Connections::New => self.new.request(post),

@@ -21,7 +21,6 @@ pub mod system;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -38,6 +37,7 @@ use hickory_resolver::proto::op::{Query, ResponseCode};
 use hickory_resolver::proto::rr::{Name, RecordType};
 use hickory_resolver::{ConnectionProvider, Hosts, PoolContext, Resolver};
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::attempts::attempt::Shortage;
 use tokio::time::{Instant, timeout};
 
@@ -174,8 +174,8 @@ impl Dns {
             match self.query(&name).await {
                 Ok(records) => {
                     match records.unanswered {
-                        Some(family) => self.unanswered().put(host.to_owned(), Query::query(name, family)),
-                        None => self.unanswered().pop(host),
+                        Some(family) => self.unanswered.lock().put(host.to_owned(), Query::query(name, family)),
+                        None => self.unanswered.lock().pop(host),
                     };
                     pending.complete(records.addresses.clone(), records.ttl);
                     return Ok(records.addresses);
@@ -264,10 +264,6 @@ impl Dns {
             _ => Ok(()),
         }
     }
-
-    fn unanswered(&self) -> MutexGuard<'_, LruCache<String, Query>> {
-        self.unanswered.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 #[async_trait]
@@ -289,7 +285,7 @@ impl Lookup for Dns {
     }
 
     async fn late_addresses(&self, host: &str) -> Vec<IpAddr> {
-        let Some(query) = self.unanswered().get(host).cloned() else { return Vec::new() };
+        let Some(query) = self.unanswered.lock().get(host).cloned() else { return Vec::new() };
         let Ok(Ok(answer)) = timeout(LATE_FAMILY_WAIT_MAX, self.ask(query.name(), query.query_type())).await else {
             return Vec::new();
         };

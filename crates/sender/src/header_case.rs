@@ -15,7 +15,7 @@ use std::convert::Infallible;
 use std::fmt::{Display, Write as _};
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures_util::FutureExt as _;
@@ -25,6 +25,7 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// The header names that are sent as they are written, in hyper's own form.
@@ -53,13 +54,13 @@ impl HeaderCase {
 fn parse(head: &str) -> Extensions {
     let extensions = Arc::new(Mutex::new(Extensions::new()));
     let service = service_fn(|request: Request<Incoming>| {
-        *extensions.lock().unwrap_or_else(PoisonError::into_inner) = request.into_parts().0.extensions;
+        *extensions.lock() = request.into_parts().0.extensions;
         std::future::ready(Ok::<_, Infallible>(Response::new(Empty::<bytes::Bytes>::new())))
     });
     let stream = TokioIo::new(InMemoryStream(head.as_bytes().to_vec()));
     // After the response, the connection waits for another request and is dropped.
     let _ = http1::Builder::new().preserve_header_case(true).serve_connection(stream, service).now_or_never();
-    std::mem::take(&mut extensions.lock().unwrap_or_else(PoisonError::into_inner))
+    std::mem::take(&mut extensions.lock())
 }
 
 /// A stream that yields the given bytes and then stays open. Writes are discarded.

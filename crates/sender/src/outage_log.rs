@@ -1,8 +1,8 @@
 //! Tells the operator why attempts are postponed when the egress proxy or the name servers are down.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::connecting::egress::ProxyDown;
@@ -38,7 +38,7 @@ impl OutageLog {
 }
 
 fn is_due(logged_at: &Mutex<Option<Instant>>) -> bool {
-    let mut logged_at = logged_at.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut logged_at = logged_at.lock();
     let is_due = logged_at.is_none_or(|at| at.elapsed() >= INTERVAL);
     if is_due {
         *logged_at = Some(Instant::now());

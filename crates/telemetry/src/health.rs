@@ -7,13 +7,14 @@
 //! - `/readyz?role=api` answers for one role. A load balancer uses it to keep the API and the console reachable while
 //!   RabbitMQ is down, which only other roles of the process need.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Json, Router};
+use parking_lot::Mutex;
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
 use recadero_core::roles::Roles;
 use serde::Serialize;
@@ -105,12 +106,12 @@ impl Health {
 
     /// Makes the process not ready, because it is shutting down and must not get new requests.
     pub fn drain(&self) {
-        self.state().is_draining = true;
+        self.state.lock().is_draining = true;
     }
 
     /// Whether the process can do its work, and what is missing.
     pub fn readiness(&self) -> Readiness {
-        let state = self.state();
+        let state = self.state.lock();
         let draining = state.is_draining.then(|| Missing {
             what: "service",
             needed_by: Vec::new(),
@@ -159,10 +160,6 @@ impl Health {
         degraded.extend(all.degraded);
         Readiness { ready: missing.is_empty(), missing, degraded }
     }
-
-    fn state(&self) -> MutexGuard<'_, HealthState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Sink for Health {
@@ -172,15 +169,15 @@ impl Sink for Health {
             detail: detail.map(str::to_owned),
         };
         match event {
-            TelemetryEvent::Store { connected, detail } => self.state().store = connection(connected, detail),
-            TelemetryEvent::Broker { connected, detail } => self.state().broker = connection(connected, detail),
-            TelemetryEvent::RejectsHeld { detail, .. } => self.state().rejects = detail.map(str::to_owned),
-            TelemetryEvent::Intake { is_running: true, .. } => self.state().intake = None,
+            TelemetryEvent::Store { connected, detail } => self.state.lock().store = connection(connected, detail),
+            TelemetryEvent::Broker { connected, detail } => self.state.lock().broker = connection(connected, detail),
+            TelemetryEvent::RejectsHeld { detail, .. } => self.state.lock().rejects = detail.map(str::to_owned),
+            TelemetryEvent::Intake { is_running: true, .. } => self.state.lock().intake = None,
             TelemetryEvent::Intake { detail, .. } => {
-                self.state().intake = Some(detail.unwrap_or("events stay in RabbitMQ").to_owned());
+                self.state.lock().intake = Some(detail.unwrap_or("events stay in RabbitMQ").to_owned());
             }
-            TelemetryEvent::PartitionsPolled { failed } => self.state().failed_partitions = *failed,
-            TelemetryEvent::DataLost { loss } => self.state().is_data_lost = loss.is_some(),
+            TelemetryEvent::PartitionsPolled { failed } => self.state.lock().failed_partitions = *failed,
+            TelemetryEvent::DataLost { loss } => self.state.lock().is_data_lost = loss.is_some(),
             _ => {}
         }
     }

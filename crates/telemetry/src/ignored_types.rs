@@ -1,9 +1,10 @@
 //! Collects the types that routers ignore, and adds them to the store's [list](recadero_core::store::ignored_types).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
 use recadero_core::parsing::text::one_line;
@@ -33,7 +34,7 @@ struct Collected {
 impl Sink for IgnoredTypes {
     fn record(&self, event: &TelemetryEvent<'_>) {
         let TelemetryEvent::IgnoredType { event_type, exchange } = event else { return };
-        let Collected { by_exchange, count } = &mut *self.lock();
+        let Collected { by_exchange, count } = &mut *self.0.lock();
         if *count < TYPES_MAX {
             let types = by_exchange.entry(exchange.map(|name| one_line(name, CHARS_MAX))).or_default();
             *count +=
@@ -48,7 +49,7 @@ impl IgnoredTypes {
         let (mut written, mut since) = (0, Instant::now());
         loop {
             tokio::time::sleep(WRITE_EVERY).await;
-            if self.lock().count > written {
+            if self.0.lock().count > written {
                 let types = self.collected(clock.unix_ms());
                 let count = types.len();
                 // The heartbeat reports an outage.
@@ -56,14 +57,14 @@ impl IgnoredTypes {
                     written = count;
                 }
             } else if since.elapsed() >= FORGET_AFTER {
-                (*self.lock(), written, since) = (Collected::default(), 0, Instant::now());
+                (*self.0.lock(), written, since) = (Collected::default(), 0, Instant::now());
             }
         }
     }
 
     fn collected(&self, at_ms: u64) -> Vec<IgnoredType> {
         let mut types = Vec::new();
-        for (exchange, names) in &self.lock().by_exchange {
+        for (exchange, names) in &self.0.lock().by_exchange {
             types.extend(names.iter().map(|name| IgnoredType {
                 exchange: exchange.clone(),
                 event_type: name.clone(),
@@ -71,10 +72,6 @@ impl IgnoredTypes {
             }));
         }
         types
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Collected> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

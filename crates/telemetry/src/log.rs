@@ -19,8 +19,8 @@ mod visible;
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::clock::{micros, millis};
 use recadero_core::events::event::ID_CONFLICT_ADVICE;
@@ -116,12 +116,12 @@ struct LoggedCauses(Mutex<BTreeSet<String>>);
 impl LoggedCauses {
     /// Adds a cause, and returns whether it must be logged.
     fn insert(&self, cause: Option<&str>) -> bool {
-        let mut causes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut causes = self.0.lock();
         causes.len() < CAUSES_MAX && causes.insert(cause.unwrap_or_default().to_owned())
     }
 
     fn clear(&self) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.0.lock().clear();
     }
 }
 

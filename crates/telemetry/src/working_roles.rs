@@ -9,9 +9,10 @@
 //! | api | the store has its data |
 //! | notifier | it looks for notices |
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
@@ -49,7 +50,7 @@ impl WorkingRoles {
 
     /// The roles that work now.
     pub fn current(&self) -> Roles {
-        let signs = *self.signs();
+        let signs = *self.signs.lock();
         let now = self.clock.monotonic();
         let is_within = |at: Option<Duration>, pause_max| at.is_some_and(|at| now < at + pause_max);
         let shows_work = |role| match role {
@@ -60,22 +61,18 @@ impl WorkingRoles {
         };
         Roles::select(|role| self.roles.has(role) && self.health.readiness_of(role.as_str()).ready && shows_work(role))
     }
-
-    fn signs(&self) -> MutexGuard<'_, Signs> {
-        self.signs.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Sink for WorkingRoles {
     fn record(&self, event: &TelemetryEvent<'_>) {
         match event {
-            TelemetryEvent::Intake { is_running, .. } => self.signs().is_intake_stopped = !is_running,
-            TelemetryEvent::DataLost { loss } => self.signs().is_data_lost = loss.is_some(),
+            TelemetryEvent::Intake { is_running, .. } => self.signs.lock().is_intake_stopped = !is_running,
+            TelemetryEvent::DataLost { loss } => self.signs.lock().is_data_lost = loss.is_some(),
             TelemetryEvent::StoreOperation { operation: StoreOperation::Due, .. } => {
-                self.signs().polled_at = Some(self.clock.monotonic());
+                self.signs.lock().polled_at = Some(self.clock.monotonic());
             }
             TelemetryEvent::StoreOperation { operation: StoreOperation::LeaseNotices, .. } => {
-                self.signs().notices_polled_at = Some(self.clock.monotonic());
+                self.signs.lock().notices_polled_at = Some(self.clock.monotonic());
             }
             _ => {}
         }
@@ -94,13 +91,13 @@ mod tests {
 
     impl ManualTime {
         fn advance(&self, by: Duration) {
-            *self.0.lock().unwrap() += by;
+            *self.0.lock() += by;
         }
     }
 
     impl TimeSource for ManualTime {
         fn monotonic(&self) -> Duration {
-            *self.0.lock().unwrap()
+            *self.0.lock()
         }
 
         fn unix(&self) -> Duration {

@@ -3,8 +3,8 @@
 //! Each expected delivery has a bit, which shows losses and repeats. Each sequence has the number of its latest event,
 //! which shows a wrong order. Both are atomics, because a lock in the receivers would distort the measurement.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -12,6 +12,7 @@ use tokio::sync::Notify;
 
 use super::Load;
 use super::plan::Plan;
+use parking_lot::Mutex;
 use recadero::clock::{Clock, micros};
 
 /// The maximum latency that the histograms distinguish, in microseconds.
@@ -155,7 +156,7 @@ impl Tally {
         if let Some(schedule) = self.schedule.get().filter(|schedule| number >= schedule.first) {
             let due = schedule.due(number);
             let latency = micros(now.saturating_sub(due));
-            let mut latencies = self.latencies.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut latencies = self.latencies.lock();
             let is_first_second = due.saturating_sub(schedule.start) < self.first_second;
             let histogram = if is_first_second { &mut latencies.first_second } else { &mut latencies.regular };
             histogram.saturating_record(latency);
@@ -241,7 +242,7 @@ impl Tally {
     pub fn counts(&self) -> Counts {
         let load = |count: &AtomicU64| count.load(Ordering::Relaxed);
         let [first, .., ninth, last] = &self.tenths_us;
-        let latencies = self.latencies.lock().unwrap_or_else(PoisonError::into_inner);
+        let latencies = self.latencies.lock();
         Counts {
             expected: self.expected,
             delivered: load(&self.distinct),

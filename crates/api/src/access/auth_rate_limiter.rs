@@ -7,10 +7,10 @@
 
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 
 use crate::serve::client_prefix;
 
@@ -42,7 +42,7 @@ struct Failures {
 impl AuthRateLimiter {
     /// Counts an invalid token. Returns whether the address has exceeded the limit.
     pub fn count(&self, address: IpAddr, now: Duration) -> bool {
-        let mut by_address = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut by_address = self.by_address.lock();
         let address = client_prefix(address);
         let current = by_address.get(&address).filter(|failures| now < failures.since + WINDOW);
         let (since, count) = current.map_or((now, 1), |failures| (failures.since, failures.count.saturating_add(1)));
@@ -52,7 +52,7 @@ impl AuthRateLimiter {
 
     /// Whether another invalid token from this address would exceed the limit.
     pub fn is_at_limit(&self, address: IpAddr, now: Duration) -> bool {
-        let mut by_address = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut by_address = self.by_address.lock();
         let failures = by_address.get(&client_prefix(address));
         failures.is_some_and(|failures| now < failures.since + WINDOW && failures.count >= INVALID_TOKENS_MAX)
     }
@@ -96,6 +96,6 @@ mod tests {
         for number in 0..u32::try_from(ADDRESSES_MAX.get()).unwrap() + 100 {
             limiter.count(std::net::Ipv4Addr::from_bits(number).into(), Duration::ZERO);
         }
-        assert_eq!(limiter.by_address.lock().unwrap().len(), ADDRESSES_MAX.get());
+        assert_eq!(limiter.by_address.lock().len(), ADDRESSES_MAX.get());
     }
 }

@@ -14,10 +14,10 @@
 //! Rejected: repeating the revocation automatically. That would also end the tokens that were created after it.
 
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::store::StoreError;
 
@@ -50,7 +50,7 @@ impl TokenGenerations {
     /// The known generation of a workspace, and whether the caller has to ask the store for the current one. Only one
     /// of several callers has to, so that a store that hangs does not delay the others.
     fn get(&self, workspace: &WorkspaceId, now: Duration) -> (Option<u64>, bool) {
-        match self.0.lock().unwrap_or_else(PoisonError::into_inner).get_mut(workspace) {
+        match self.0.lock().get_mut(workspace) {
             None => (None, true),
             Some(known) if now < known.at + REFRESH_INTERVAL => (Some(known.generation), false),
             Some(known) => {
@@ -62,7 +62,7 @@ impl TokenGenerations {
 
     /// Stores an answer. Answers may arrive out of order, but a generation never decreases.
     fn update(&self, workspace: &WorkspaceId, generation: u64, at: Duration) {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         match known.get_mut(workspace) {
             Some(known) => *known = Known { generation: known.generation.max(generation), at: known.at.max(at) },
             None => _ = known.put(workspace.clone(), Known { generation, at }),
@@ -76,7 +76,7 @@ impl TokenGenerations {
 
     /// The highest generation of a workspace that this process has seen, or 0.
     fn highest(&self, workspace: &WorkspaceId) -> u64 {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(workspace).map_or(0, |known| known.generation)
+        self.0.lock().get(workspace).map_or(0, |known| known.generation)
     }
 }
 
@@ -184,6 +184,6 @@ mod tests {
         for number in 0..WORKSPACES_MAX.get() + 10 {
             generations.update(&grant(&number.to_string(), 0).workspace, 1, Duration::ZERO);
         }
-        assert_eq!(generations.0.lock().unwrap().len(), WORKSPACES_MAX.get());
+        assert_eq!(generations.0.lock().len(), WORKSPACES_MAX.get());
     }
 }

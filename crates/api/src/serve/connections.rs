@@ -10,9 +10,10 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -82,7 +83,7 @@ impl Connections {
 
     /// Admits a connection. If there is no room, closes one that is idle or stalled.
     pub fn admit(self: &Arc<Self>, client: Option<IpAddr>) -> Result<Connection, NoRoom> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let is_of_client = |open: &OpenConnection| client.is_some() && open.client == client;
         if state.open.values().filter(|open| is_of_client(open)).count() >= self.share {
             state.close_one(is_of_client).then_some(()).ok_or(NoRoom::Share)?;
@@ -99,10 +100,6 @@ impl Connections {
     /// Waits until a connection has ended or may be closed.
     pub async fn room(&self) {
         self.room.notified().await;
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -169,7 +166,7 @@ impl Connection {
 
     /// Updates the state of the connection. Returns `false` if it is being closed.
     fn update(&self, update: impl FnOnce(&mut OpenConnection)) -> bool {
-        let mut state = self.connections.lock();
+        let mut state = self.connections.state.lock();
         let since = state.next();
         let Some(open) = state.open.get_mut(&self.id) else { return false };
         update(open);
@@ -192,7 +189,7 @@ impl Drop for ActiveRequest {
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        self.connections.lock().open.remove(&self.id);
+        self.connections.state.lock().open.remove(&self.id);
         self.connections.room.notify_one();
     }
 }

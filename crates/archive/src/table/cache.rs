@@ -1,10 +1,9 @@
 //! Keeps recently read parts of files. Files never change, unless they are damaged and then restored.
 
-use std::sync::{Mutex, PoisonError};
-
 use bytes::Bytes;
 use lru::LruCache;
 use object_store::path::Path;
+use parking_lot::Mutex;
 
 const BYTES_MAX: usize = 32 << 20;
 
@@ -27,16 +26,16 @@ impl Default for Cache {
 
 impl Cache {
     pub(super) fn get(&self, file: &Path, offset: u64) -> Option<Bytes> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).by_place.get(&(file.clone(), offset)).cloned()
+        self.0.lock().by_place.get(&(file.clone(), offset)).cloned()
     }
 
     pub(super) fn remove(&self, file: &Path, offset: u64) {
-        let mut parts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut parts = self.0.lock();
         parts.bytes -= parts.by_place.pop(&(file.clone(), offset)).map_or(0, |part| part.len() + OVERHEAD_BYTES);
     }
 
     pub(super) fn insert(&self, file: &Path, offset: u64, part: &[u8]) {
-        let mut parts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut parts = self.0.lock();
         // The client's buffer may be much larger than the part.
         let replaced = parts.by_place.put((file.clone(), offset), Bytes::copy_from_slice(part));
         parts.bytes += part.len() + OVERHEAD_BYTES;

@@ -3,15 +3,15 @@
 //! Each look reads the journals that this process owns, and those that are late. It needs the others only for their total size, so
 //! it reads them less often while that is far from the limit.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::clock::millis;
 use recadero_core::store::journal::JournalStatus;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::{Archive, Owner, lock};
+use crate::{Archive, Owner};
 
 const READ_ALL_EVERY: Duration = Duration::from_secs(10);
 
@@ -34,13 +34,13 @@ impl<'a> Statuses<'a> {
     /// Returns the journals that can be read. If they are filling the buffer, all of them are up to date.
     pub async fn look(&self) -> Vec<JournalStatus> {
         let mut journals = self.latest.borrow().clone();
-        let mut reads_all = Instant::now() >= *lock(&self.read_all_at) || self.are_filling(&journals);
+        let mut reads_all = Instant::now() >= *self.read_all_at.lock() || self.are_filling(&journals);
         if !reads_all {
             journals = self.refresh(journals).await;
             reads_all = self.are_filling(&journals);
         }
         if reads_all {
-            *lock(&self.read_all_at) = Instant::now() + READ_ALL_EVERY;
+            *self.read_all_at.lock() = Instant::now() + READ_ALL_EVERY;
             journals = self.archive.all_journals().await;
         }
         self.latest.send_replace(journals.clone());

@@ -9,8 +9,9 @@
 
 use std::collections::HashMap;
 use std::hash::Hash;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 /// A semaphore with a limit per key.
@@ -82,7 +83,7 @@ impl<K: Eq + Hash + Clone> KeyedPermits<K> {
     }
 
     fn empty_permit(&self, key: K) -> Permit<K> {
-        let mut by_key = self.0.lock();
+        let mut by_key = self.0.by_key.lock();
         let new = || Share { free: Arc::new(Semaphore::new(self.0.share)), users: 0 };
         let share = by_key.entry(key.clone()).or_insert_with(new);
         share.users += 1;
@@ -110,16 +111,10 @@ impl<K: Eq + Hash + Clone> Permit<K> {
     }
 }
 
-impl<K> Shared<K> {
-    fn lock(&self) -> MutexGuard<'_, HashMap<K, Share>> {
-        self.by_key.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl<K: Eq + Hash + Clone> Drop for Permit<K> {
     fn drop(&mut self) {
         self.shrink_to(0);
-        let mut by_key = self.shared.lock();
+        let mut by_key = self.shared.by_key.lock();
         if let Some(share) = by_key.get_mut(&self.key) {
             share.users -= 1;
             if share.users == 0 {

@@ -8,8 +8,9 @@
 
 use std::collections::HashMap;
 use std::hash::Hash;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 /// While there are fewer keys than this, those without a debt are not removed.
 const KEYS_MIN: usize = 1024;
@@ -51,7 +52,7 @@ impl<K: Eq + Hash> RateLimiter<K> {
     /// If the limit is reached, returns how long to wait. No units are used.
     pub fn try_consume(&self, key: K, units: u32, now: Duration) -> Result<(), Duration> {
         let per_unit = Duration::from_secs(1) / self.rate.per_second;
-        let mut debts = self.debts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut debts = self.debts.lock();
         let debt = debts.zero_at.get(&key).map_or(Duration::ZERO, |zero_at| zero_at.saturating_sub(now));
         let burst = per_unit * self.rate.burst;
         if debt >= burst {
@@ -107,6 +108,6 @@ mod tests {
             // They are one second apart, so the debt of each is zero when the next one follows.
             assert!(limiter.try_consume(key, 1, Duration::from_secs(key)).is_ok());
         }
-        assert!(limiter.debts.lock().unwrap().zero_at.len() <= KEYS_MIN);
+        assert!(limiter.debts.lock().zero_at.len() <= KEYS_MIN);
     }
 }

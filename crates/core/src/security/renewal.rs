@@ -3,8 +3,10 @@
 //! Rejected: watching the files. Kubernetes replaces them through symbolic links, and open connections need no change.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::process::clock::Clock;
 
@@ -41,7 +43,7 @@ impl<T: Clone> Renewal<T> {
     pub fn current(&self) -> Option<T> {
         let source = self.0.as_ref()?;
         let now = source.clock.monotonic();
-        let mut last = source.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = source.last.lock();
         if last.read_at.is_none_or(|read_at| now >= read_at + FRESH_FOR) {
             last.read_at = Some(now);
             match (source.read)() {

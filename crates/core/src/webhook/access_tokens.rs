@@ -1,7 +1,7 @@
 //! The access tokens that an endpoint's receiver requires (OAuth 2, client credentials; RFC 6749, section 4.4).
 
 use std::fmt;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -37,7 +37,7 @@ pub struct AccessTokens {
     #[doc(hidden)]
     pub last_reach: Mutex<Reach>,
     /// Not part of `last`, because it is read during a fetch.
-    shortage: std::sync::Mutex<Option<Shortage>>,
+    shortage: parking_lot::Mutex<Option<Shortage>>,
 }
 
 /// The result of a fetch.
@@ -92,18 +92,18 @@ impl AccessTokens {
             last: Mutex::new(None),
             last_cause: Mutex::new(None),
             last_reach: Mutex::default(),
-            shortage: std::sync::Mutex::default(),
+            shortage: parking_lot::Mutex::default(),
         })
     }
 
     /// The resource of this process that the current or last fetch had to wait for.
     pub fn shortage(&self) -> Option<Shortage> {
-        *self.shortage.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.shortage.lock()
     }
 
     /// Records what the current fetch has to wait for. `None` when a fetch begins.
     pub fn set_shortage(&self, shortage: Option<Shortage>) {
-        *self.shortage.lock().unwrap_or_else(PoisonError::into_inner) = shortage;
+        *self.shortage.lock() = shortage;
     }
 }
 

@@ -4,12 +4,13 @@
 //! endpoint can be created again, and a failover can lose a version.
 
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use http::header::USER_AGENT;
 use http::{HeaderName, HeaderValue};
 use lru::LruCache;
+use parking_lot::Mutex;
 use url::Url;
 
 use super::access_tokens::AccessTokens;
@@ -98,7 +99,7 @@ impl PreparedEndpoints {
 
     /// The configuration from which an endpoint was prepared. `None` if the endpoint is not prepared.
     pub fn config(&self, endpoint: &EndpointId) -> Option<Arc<Config>> {
-        self.lock().get(endpoint).map(|endpoint| endpoint.config.clone())
+        self.endpoints.lock().get(endpoint).map(|endpoint| endpoint.config.clone())
     }
 
     /// Attempts the event of a lease. `at` is the Unix time at which the attempt begins. The attempt may wait for a
@@ -184,7 +185,7 @@ impl PreparedEndpoints {
     }
 
     fn prepared(&self, lease: &Lease) -> Result<Arc<PreparedEndpoint>, String> {
-        let mut endpoints = self.lock();
+        let mut endpoints = self.endpoints.lock();
         if let Some(endpoint) = endpoints.get(&lease.lane.endpoint)
             && endpoint.config == lease.config
         {
@@ -205,10 +206,6 @@ impl PreparedEndpoints {
             return sender;
         }
         self.sender.clone()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Endpoints> {
-        self.endpoints.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use lru::LruCache;
+use parking_lot::{Mutex, MutexGuard};
 use recadero_core::attempts::attempt::{FinishedAttempt, Postponed};
 use recadero_core::attempts::egress::traffic::Traffic;
 use recadero_core::attempts::egress::witnesses::{
@@ -101,7 +102,7 @@ impl Judge {
     }
 
     pub fn traffic(&self) -> MutexGuard<'_, Traffic> {
-        lock(&self.traffic)
+        self.traffic.lock()
     }
 
     /// Records that an endpoint has answered a delivery. If that took a new connection, its host is a witness.
@@ -110,7 +111,7 @@ impl Judge {
         if network.is_some()
             && let Some(witness) = witness_of(&lease.lane.workspace, &lease.config)
         {
-            lock(&self.suspects).pop(&witness.origin);
+            self.suspects.lock().pop(&witness.origin);
             let witness = Witness { network, worked_ms: Some(self.clock.unix_ms()), ..witness };
             self.witnesses.known().put(lease.lane.endpoint.clone(), witness);
         }
@@ -128,7 +129,7 @@ impl Judge {
         let suspicion = Suspicion::of(fault, host.network, host.origin.port());
         self.witnesses.known().record_failure(&host.origin, host.network, fault.stage, self.clock.unix_ms());
         let suspect = |counted_at| Suspect { workspace: host.workspace.clone(), counted_at };
-        let counted_at = lock(&self.suspects).get_or_insert(host.origin.clone(), || suspect(None)).counted_at;
+        let counted_at = self.suspects.lock().get_or_insert(host.origin.clone(), || suspect(None)).counted_at;
         let was_theirs = counted_at.is_some_and(|at| began_at < at + COUNTED_FOR);
         let verdict_of = move |evidence: &Evidence| evidence.verdict(began_at, was_theirs);
         let deciding = async {
@@ -151,7 +152,7 @@ impl Judge {
         let decided = timeout(VERDICT_WAIT_MAX, deciding).await;
         let is_ours = decided.unwrap_or_else(|_| self.evidence(suspicion).is_in_doubt(self.clock.monotonic()));
         if !is_ours {
-            lock(&self.suspects).put(host.origin.clone(), suspect(Some(self.clock.monotonic())));
+            self.suspects.lock().put(host.origin.clone(), suspect(Some(self.clock.monotonic())));
         }
         is_ours
     }
@@ -159,7 +160,7 @@ impl Judge {
     /// The present outages.
     pub fn outages(&self) -> BTreeMap<Suspicion, Outage> {
         let now = self.clock.monotonic();
-        let cases = lock(&self.cases);
+        let cases = self.cases.lock();
         let present = cases.iter().filter(|(_, case)| case.evidence.is_outage(now));
         present.filter_map(|(suspicion, case)| Some((*suspicion, case.outage.clone()?))).collect()
     }
@@ -248,7 +249,7 @@ impl Judge {
         let latest = |suspects: &LruCache<Origin, Suspect>| -> Vec<WorkspaceId> {
             suspects.iter().take(SEARCHED_SUSPECTS_MAX).map(|(_, suspect)| suspect.workspace.clone()).collect()
         };
-        let workspaces = latest(&lock(&self.suspects));
+        let workspaces = latest(&self.suspects.lock());
         let mut has_more = self.witnesses.search(workspaces).await;
         while is_first && has_more && !can_show_outage(&self.panel(suspicion), self.clock.unix_ms()) {
             has_more = self.witnesses.search(Vec::new()).await;
@@ -259,7 +260,7 @@ impl Judge {
         let mut panel = self.witnesses.known().panel(suspicion, self.clock.unix_ms());
         if suspicion == Suspicion::ProxyCredentials {
             // Only another destination can show that the credentials are right.
-            let suspects = lock(&self.suspects);
+            let suspects = self.suspects.lock();
             panel.retain(|known| !suspects.contains(&known.witness.origin));
         }
         panel
@@ -289,7 +290,7 @@ impl Judge {
     }
 
     fn with_case<T>(&self, suspicion: Suspicion, work: impl FnOnce(&mut Case) -> T) -> T {
-        work(lock(&self.cases).entry(suspicion).or_default())
+        work(self.cases.lock().entry(suspicion).or_default())
     }
 }
 
@@ -300,8 +301,4 @@ fn outage_of(Results { passed, failed }: Results) -> Option<Outage> {
     let spared = passed.into_iter().map(|known| known.witness.origin).collect();
     let telling = failed.into_iter().max_by_key(|failed| failed.known.witness.worked_ms)?;
     Some(Outage { fault: telling.fault, detail: Some(telling.detail), witnesses, spared })
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -8,9 +8,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::ids::{LaneId, WorkspaceId};
 use recadero_core::store::lease::{Lease, POSTPONEMENT_MAX, Postponement, Token};
 use tokio::sync::Notify;
@@ -77,14 +78,14 @@ struct WaitingLane {
 impl PostponedLanes {
     /// How the store should let a lane wait.
     fn postponement(&self) -> Postponement {
-        let state = self.state();
+        let state = self.state.lock();
         let wait = (WAIT_PER_LANE * state.waiting_count as u32).clamp(WAIT_MIN, POSTPONEMENT_MAX);
         Postponement { wait, may_lose_events: state.may_lose_events }
     }
 
     /// Sets whether the endpoints may lose events to a full store. The store learns of a change with the next tick.
     pub fn set_may_lose_events(&self, may_lose_events: bool) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if state.may_lose_events != may_lose_events {
             state.may_lose_events = may_lose_events;
             state.extend_at = Some(Duration::ZERO);
@@ -97,13 +98,13 @@ impl PostponedLanes {
         let lane = lease.lane.clone();
         let token = lease.token;
         let timeout = lease.config.timeout_under(&context.policy);
-        let was_served = self.state().served.remove(&lane);
+        let was_served = self.state.lock().served.remove(&lane);
         let is_spared = was_served || context.judge.as_ref().is_some_and(|judge| judge.is_spared(lease));
         let how = if is_spared { Postponement { wait: PAUSE_MIN, ..self.postponement() } } else { self.postponement() };
         // After an error, the lane may still be leased. It resumes all the same, or its lease ends.
         let _ = components.store.postpone(&[(lane.clone(), token)], how).await;
         let now = components.clock.monotonic();
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if is_spared {
             state.resumed_until.insert(lane, now + how.wait + timeout + VERDICT_MARGIN);
         } else if state.waiting_count < LANES_MAX {
@@ -118,7 +119,7 @@ impl PostponedLanes {
 
     /// Records that the receiver of a lane has answered.
     pub fn record_answer(&self, lane: &LaneId) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if state.resumed_until.remove(lane).is_some() {
             state.allowance += LANES_PER_ANSWER;
         }
@@ -130,18 +131,18 @@ impl PostponedLanes {
     }
 
     pub fn is_empty(&self) -> bool {
-        let state = self.state();
+        let state = self.state.lock();
         state.waiting.is_empty() && state.resumed_until.is_empty()
     }
 
     /// Whether a lane waits that has not been resumed for an attempt.
     pub fn has_waiting(&self) -> bool {
-        !self.state().waiting.is_empty()
+        !self.state.lock().waiting.is_empty()
     }
 
     /// The workspaces whose lanes wait.
     pub fn workspaces(&self) -> Vec<WorkspaceId> {
-        self.state().waiting.keys().cloned().collect()
+        self.state.lock().waiting.keys().cloned().collect()
     }
 
     /// Waits until the next lane is postponed.
@@ -154,10 +155,6 @@ impl PostponedLanes {
         if self.is_empty() {
             has_new_lane.await;
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -218,7 +215,7 @@ pub async fn run(context: Arc<WorkerContext>, waker: Waker, stop: CancellationTo
         }
     };
     stop.run_until_cancelled(ticking).await;
-    let leases = context.postponed.state().leases();
+    let leases = context.postponed.state.lock().leases();
     claims::give_back(context, leases).await;
 }
 
@@ -229,7 +226,7 @@ async fn resume(context: &Arc<WorkerContext>, waker: &Waker) {
     } else {
         LANES_PER_TICK / (context.members.others().len() + 1) as f64
     };
-    let leases = context.postponed.state().resume(allowance, context.components.clock.monotonic());
+    let leases = context.postponed.state.lock().resume(allowance, context.components.clock.monotonic());
     if !leases.is_empty() {
         let lanes = leases.iter().map(|(lane, _)| lane.clone()).collect();
         claims::give_back(context.clone(), leases).await;
@@ -240,11 +237,11 @@ async fn resume(context: &Arc<WorkerContext>, waker: &Waker) {
 async fn extend_waits(context: &WorkerContext) {
     let now = context.components.clock.monotonic();
     let how = context.postponed.postponement();
-    if context.postponed.state().extend_at.is_none_or(|at| now < at) {
+    if context.postponed.state.lock().extend_at.is_none_or(|at| now < at) {
         return;
     }
-    context.postponed.state().extend_at = Some(now + how.wait / 2);
-    let mut leases = context.postponed.state().leases();
+    context.postponed.state.lock().extend_at = Some(now + how.wait / 2);
+    let mut leases = context.postponed.state.lock().leases();
     let mut lost = BTreeSet::new();
     for leases in claims::call_groups(context, &mut leases) {
         // After an error, the waits may run out. The lanes are then attempted, and postponed with new tokens.
@@ -252,5 +249,5 @@ async fn extend_waits(context: &WorkerContext) {
         let others = leases.iter().zip(still_wait).filter(|(_, still_waits)| !still_waits);
         lost.extend(others.map(|((lane, token), _)| (lane.clone(), token.0)));
     }
-    context.postponed.state().forget(&lost);
+    context.postponed.state.lock().forget(&lost);
 }

@@ -2,9 +2,10 @@
 //!
 //! Rejected: a stored list of witnesses. Deliveries would have to write it, and it would hold the hosts of encrypted URLs.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::future::join_all;
+use parking_lot::{Mutex, MutexGuard};
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::egress::witnesses::{KnownWitness, Origin, Witness, Witnesses};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
@@ -37,7 +38,7 @@ impl StoredWitnesses {
     }
 
     pub fn known(&self) -> MutexGuard<'_, Witnesses> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock()
     }
 
     /// Reads the endpoint of a witness again. It may have been deleted, disabled or changed.
@@ -47,11 +48,10 @@ impl StoredWitnesses {
 
     /// Adds the witnesses of these workspaces, and of the next ones in the store. Returns whether the store has further ones.
     pub async fn search(&self, mut workspaces: Vec<WorkspaceId>) -> bool {
-        let searched_until = || self.searched_until.lock().unwrap_or_else(PoisonError::into_inner);
-        let after = searched_until().take();
+        let after = self.searched_until.lock().take();
         let page = self.store.readable_workspaces(Seek::after(after.as_ref()), None, WORKSPACES_PER_STEP).await;
         let page = page.unwrap_or_default().found;
-        *searched_until() = page.get(WORKSPACES_PER_STEP - 1).cloned();
+        *self.searched_until.lock() = page.get(WORKSPACES_PER_STEP - 1).cloned();
         let has_more = page.len() == WORKSPACES_PER_STEP;
         workspaces.extend(page);
         workspaces.sort();

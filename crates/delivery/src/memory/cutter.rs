@@ -4,10 +4,11 @@
 //! maintenance, the store could fill up first. A backlog that borrows memory can grow as fast, so the same loop takes back
 //! what is urgent.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use recadero_core::memory_pressure::borrowing::{can_pay, protected_history, without_loans};
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::relief::{Relief, share};
@@ -52,14 +53,14 @@ impl Cutter {
     /// Says that the store has a limit. Returns how urgently more history has to be found.
     pub fn wake(&self) -> Urgency {
         self.has_limit.notify_one();
-        *self.urgency()
+        *self.urgency.lock()
     }
 
     /// Cuts the history of deliveries until `stop`. A store without a limit gets no calls.
     pub async fn run(&self, stop: &CancellationToken) {
         let mut pause = LookPause::default();
         loop {
-            let urgency = *self.urgency();
+            let urgency = *self.urgency.lock();
             let wait = async {
                 match urgency {
                     Urgency::Unlimited => self.has_limit.notified().await,
@@ -72,7 +73,7 @@ impl Cutter {
             }
             // The heartbeat reports a store that is unavailable.
             let urgency = self.look(&mut pause).await.unwrap_or(Urgency::Watching);
-            *self.urgency() = urgency;
+            *self.urgency.lock() = urgency;
         }
     }
 
@@ -185,9 +186,5 @@ impl Cutter {
             }
         }
         Some(freed)
-    }
-
-    fn urgency(&self) -> MutexGuard<'_, Urgency> {
-        self.urgency.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -5,9 +5,9 @@
 //! - **Postponed attempts**, unless what they lacked depends on the receiver, or most workspaces are served during an
 //!   egress outage.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::attempts::attempt::Shortage;
 use recadero_core::clock::{Clock, millis};
 use recadero_core::memory_pressure::drain_time::DrainTime;
@@ -38,7 +38,7 @@ impl Delays {
 
     /// Takes in a poll, with the longest time for which one of its lanes has been due.
     pub fn record_poll(&self, late: Duration) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let absence = self.time_since(state.polled_at).min(late);
         state.polled_at = Some(self.clock.monotonic());
         if absence >= ABSENCE_MIN {
@@ -51,7 +51,7 @@ impl Delays {
         if matches!(shortage, Shortage::Lookups | Shortage::Ports) {
             return;
         }
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let delay = self.time_since(state.postponed_at).min(POSTPONEMENT_MAX);
         state.postponed_at = Some(self.clock.monotonic());
         state.drain_time.extend(self.clock.unix_ms(), millis(delay));
@@ -59,25 +59,21 @@ impl Delays {
 
     /// Takes in the end of the drain time from a report.
     pub fn adopt(&self, until_ms: u64) {
-        self.lock().drain_time.adopt(self.clock.unix_ms(), until_ms);
+        self.state.lock().drain_time.adopt(self.clock.unix_ms(), until_ms);
     }
 
     /// When the drain time ends, or 0.
     pub fn drain_until_ms(&self) -> u64 {
-        self.lock().drain_time.until_ms(self.clock.unix_ms())
+        self.state.lock().drain_time.until_ms(self.clock.unix_ms())
     }
 
     /// Whether the drain time runs, or may begin with the next poll.
     pub fn is_draining(&self) -> bool {
-        let polled_at = self.lock().polled_at;
+        let polled_at = self.state.lock().polled_at;
         self.drain_until_ms() > 0 || self.time_since(polled_at) >= ABSENCE_MIN
     }
 
     fn time_since(&self, at: Option<Duration>) -> Duration {
         at.map_or(Duration::MAX, |at| self.clock.monotonic().saturating_sub(at))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, NodeMemory};
@@ -51,7 +51,7 @@ impl Histories {
             let bytes = (commit.row.excerpt.len() + events * (ROW_BYTES + commit.body_bytes / 2)) as u64;
             let (workspace, endpoint) = (commit.lane.workspace.clone(), commit.lane.endpoint.clone());
             let candidate = EvictionCandidate { bytes, workspace, endpoint };
-            let mut candidates = self.lock();
+            let mut candidates = self.candidates.lock();
             for cut in [DELIVERIES, Cut::Summaries] {
                 candidates.entry((cut, partition)).or_default().add(candidate.clone());
             }
@@ -67,7 +67,7 @@ impl Histories {
         footprint: &Footprint,
         summaries: u64,
     ) {
-        let mut candidates = self.lock();
+        let mut candidates = self.candidates.lock();
         for (cut, bytes) in [
             (DELIVERIES, footprint.spare_deliveries),
             (Cut::Half(HistoryKind::Failures), footprint.spare_failures),
@@ -80,14 +80,14 @@ impl Histories {
 
     /// The known bytes on a node that such cuts could free.
     pub fn total(&self, node: &NodeMemory, cut: Cut) -> u64 {
-        let candidates = self.lock();
+        let candidates = self.candidates.lock();
         let known = node.partitions.iter().filter_map(|(partition, _)| candidates.get(&(cut, *partition)));
         known.map(EvictionCandidates::total).sum()
     }
 
     /// Takes the largest histories on a node, as many as it takes to free `bytes` by halving them.
     pub fn take_largest(&self, node: &NodeMemory, kind: Cut, bytes: u64) -> Vec<(Partition, EvictionCandidate)> {
-        let mut candidates = self.lock();
+        let mut candidates = self.candidates.lock();
         let (mut taken, mut expected) = (Vec::<(Partition, EvictionCandidate)>::new(), 0);
         while taken.len() < CUTS_AT_ONCE && expected < bytes {
             let largest_of = |partition: Partition| Some((partition, candidates.get(&(kind, partition))?.largest()?));
@@ -103,9 +103,5 @@ impl Histories {
             taken.push((partition, largest));
         }
         taken
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Candidates> {
-        self.candidates.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

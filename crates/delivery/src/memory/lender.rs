@@ -4,10 +4,11 @@
 //! of its first partition. If the intake is about to stop or all borrowed events have to go, the others help.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::borrowing::{
     Borrower, DROPS_PER_STEP, can_pay, losses, urgent_memory, without_loans,
@@ -105,19 +106,19 @@ impl Lender {
         let partitions: Vec<Partition> = node.partitions.iter().map(|(partition, _)| *partition).collect();
         let mut borrowers = self.components.store.borrowers(&partitions).await?;
         let now = self.components.clock.monotonic();
-        let mut refused_until = self.refused_until();
+        let mut refused_until = self.refused_until.lock();
         refused_until.retain(|_, until| *until > now);
         borrowers.retain(|it| !refused_until.contains_key(&(it.workspace.clone(), it.endpoint.clone())));
         let memory = borrowers.iter().map(|it| it.memory).sum();
         let pause = PAUSE_MAX.min(5 * PAUSE_PER_BORROWER * u32::try_from(borrowers.len()).unwrap_or(u32::MAX));
-        self.loans().insert(node.first_partition(), Loans { memory, usage: node.usage, fresh_until: now + pause });
+        self.loans.lock().insert(node.first_partition(), Loans { memory, usage: node.usage, fresh_until: now + pause });
         Ok(borrowers)
     }
 
     /// The memory that a node has lent.
     pub async fn lent(&self, node: &NodeMemory) -> Result<u64> {
         let now = self.components.clock.monotonic();
-        let last = self.loans().get(&node.first_partition()).copied();
+        let last = self.loans.lock().get(&node.first_partition()).copied();
         match last {
             Some(last) if last.is_valid(node.usage, now) => Ok(last.memory),
             _ => Ok(self.borrowers(node).await?.iter().map(|it| it.memory).sum()),
@@ -127,7 +128,7 @@ impl Lender {
     /// The recent usage of the node that is fullest without its loans. `None` if no loan is known.
     pub fn fullest_without_loans(&self) -> Option<(u64, u64)> {
         let now = self.components.clock.monotonic();
-        let mut loans = self.loans();
+        let mut loans = self.loans.lock();
         loans.retain(|_, it| now < it.fresh_until + PAYING_FOR);
         if loans.values().all(|it| it.memory == 0) {
             return None;
@@ -230,15 +231,7 @@ impl Lender {
         let candidate = EvictionCandidate { bytes, workspace, endpoint };
         report_failure(&self.components, Failed::Endpoint(&candidate), error);
         let until = self.components.clock.monotonic() + REFUSED_PAUSE;
-        self.refused_until().insert((candidate.workspace, candidate.endpoint), until);
-    }
-
-    fn loans(&self) -> MutexGuard<'_, BTreeMap<Partition, Loans>> {
-        self.loans.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn refused_until(&self) -> MutexGuard<'_, BTreeMap<(WorkspaceId, EndpointId), Duration>> {
-        self.refused_until.lock().unwrap_or_else(PoisonError::into_inner)
+        self.refused_until.lock().insert((candidate.workspace, candidate.endpoint), until);
     }
 }
 

@@ -4,11 +4,12 @@ mod busy_lanes;
 mod quiet_lanes;
 mod turns;
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Postponed};
 use recadero_core::clock::{Clock, TimeSource};
 use recadero_core::credentials::client_certificate::ClientCertificate;
@@ -57,7 +58,7 @@ struct Receiver(Mutex<Vec<String>>);
 impl Sender for Receiver {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
         let event = request.headers["webhook-id"].to_str().unwrap();
-        self.0.lock().unwrap().push(format!("{event}{}", request.url.path()));
+        self.0.lock().push(format!("{event}{}", request.url.path()));
         Ok(FinishedAttempt::new(AttemptResult::Response { status: 200, excerpt: String::new() }, Duration::ZERO))
     }
 
@@ -137,10 +138,10 @@ impl SchedulerFixture {
     async fn run_until(self, count: usize) -> Vec<String> {
         let stop = CancellationToken::new();
         let running = tokio::spawn(self.scheduler.run(stop.clone()));
-        until(async || self.receiver.0.lock().unwrap().len() >= count).await;
+        until(async || self.receiver.0.lock().len() >= count).await;
         stop.cancel();
         running.await.unwrap();
-        self.receiver.0.lock().unwrap().clone()
+        self.receiver.0.lock().clone()
     }
 }
 
@@ -295,7 +296,7 @@ async fn a_lane_that_waits_for_its_turn_has_no_permit() {
 
 /// Handles the scheduler's events until a request has arrived and all permits are free.
 async fn until_delivered(mut fixture: SchedulerFixture, request: &str) -> SchedulerFixture {
-    while fixture.receiver.0.lock().unwrap().last().is_none_or(|last| last != request) || fixture.free() < 12 {
+    while fixture.receiver.0.lock().last().is_none_or(|last| last != request) || fixture.free() < 12 {
         let event = tokio::time::timeout(TIMEOUT, fixture.scheduler.events.1.recv()).await;
         fixture.scheduler.handle_event(event.expect("an event").expect("the scheduler has a sender of its own"));
     }
@@ -356,7 +357,7 @@ async fn a_pre_lease_is_given_back_at_shutdown() {
     fixture.append("1").await;
     fixture.scheduler.run(stopped()).await;
     assert_eq!(count_due(&fixture.store).await, 1);
-    assert!(fixture.receiver.0.lock().unwrap().is_empty());
+    assert!(fixture.receiver.0.lock().is_empty());
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,10 +5,11 @@
 //! (`docs/design.md#pre-leases`).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rand::Rng;
 use rand::rngs::StdRng;
 use recadero_core::ids::{LaneId, Partition};
@@ -100,7 +101,7 @@ impl Waker {
             self.permits.end_reservation(count, 0);
             return None;
         }
-        let token = Token(self.random.lock().unwrap_or_else(PoisonError::into_inner).next_u64());
+        let token = Token(self.random.lock().next_u64());
         let requested_at = context.components.clock.monotonic();
         Some(Box::new(Reservation {
             waker: self.clone(),

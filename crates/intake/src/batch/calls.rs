@@ -101,7 +101,7 @@ impl AppendContext<'_> {
             return Err(StoreError::Unavailable(detail));
         }
         for (position, (event, is_repeat)) in events.iter().zip(repeats).enumerate() {
-            let mut parts = event.parts();
+            let mut parts = event.parts.lock();
             match appended.outcomes[position] {
                 AppendOutcome::Outdated => {
                     event.maybe_stored.store(is_repeat, Ordering::Relaxed);
@@ -193,7 +193,7 @@ impl AppendContext<'_> {
     fn build_append(&self, prepared: &PreparedEvent) -> Append {
         let event = &prepared.event;
         let (routing, plans) = (self.routing_cache.get(&event.workspace), self.plans.of(&event.event_type));
-        let mut parts = prepared.parts();
+        let mut parts = prepared.parts.lock();
         parts.route(event, &routing, plans);
         let subscribers = routing.subscriber_count(&event.event_type, plans);
         prepared.filtered.store(subscribers.saturating_sub(parts.lane_count()), Ordering::Relaxed);

@@ -166,7 +166,7 @@ impl Batch {
         }
         // All were refused, so none is stored, unless the store accepted its first parts. If there was a quarantine before,
         // an earlier call without a reply may have stored one.
-        let is_partly_stored = |(index, _): &Suspect| self.items[*index].prepared.parts().stored_until.is_some();
+        let is_partly_stored = |(index, _): &Suspect| self.items[*index].prepared.parts.lock().stored_until.is_some();
         if !was_quarantined && !suspects[1..].iter().any(is_partly_stored) {
             quarantine.0.clear();
         }

@@ -32,7 +32,7 @@ async fn events_reach_their_lanes_in_order_and_poison_is_rejected() {
     fixture.route().await;
     fixture.assert_thirty("no faults").await;
     assert_eq!(fixture.broker.rejected().len(), 1);
-    assert_eq!(fixture.recorder.woken.lock().unwrap().len(), 3, "each idle lane became ready once");
+    assert_eq!(fixture.recorder.woken.lock().len(), 3, "each idle lane became ready once");
     let counts =
         ["Received", "Routed", "Duplicate", "Unmatched", "Rejected"].map(|signal| fixture.recorder.count(signal));
     assert_eq!(counts, [33, 30, 2, 1, 1]);
@@ -46,14 +46,10 @@ async fn pre_leases_of_an_append_are_handed_over() {
     fixture.recorder.permits.store(2, Ordering::Relaxed);
     fixture.publish_thirty().await;
     fixture.route().await;
-    let reservations = fixture.recorder.reservations.lock().unwrap();
+    let reservations = fixture.recorder.reservations.lock();
     assert!(reservations.unanswered.is_empty());
     assert!(!reservations.pre_leases.is_empty());
-    assert_eq!(
-        reservations.pre_leases.len() + fixture.recorder.woken.lock().unwrap().len(),
-        3,
-        "leased or ready, but not both"
-    );
+    assert_eq!(reservations.pre_leases.len() + fixture.recorder.woken.lock().len(), 3, "leased or ready, but not both");
 }
 
 #[tokio::test(start_paused = true)]
@@ -68,7 +64,7 @@ async fn a_filled_queue_of_small_workspaces_is_leased_with_128_free_permits() {
         fixture.publish(&workspace, "first").await;
     }
     fixture.route_with(512).await;
-    assert_eq!(fixture.recorder.reservations.lock().unwrap().pre_leases.len(), 400);
+    assert_eq!(fixture.recorder.reservations.lock().pre_leases.len(), 400);
 }
 
 #[tokio::test(start_paused = true)]
@@ -86,7 +82,7 @@ async fn a_batch_for_a_hundred_busy_lanes_is_one_call() {
         }
     }
     fixture.route_with(512).await;
-    let sizes = fixture.recorder.reservations.lock().unwrap().sizes.clone();
+    let sizes = fixture.recorder.reservations.lock().sizes.clone();
     assert!(sizes.contains(&super::BATCH_MAX), "{sizes:?}");
 }
 
@@ -96,11 +92,11 @@ async fn a_reservation_is_dropped_if_its_append_gets_no_reply() {
     fixture.recorder.permits.store(2, Ordering::Relaxed);
     fixture.publish("acme", "acme-0").await;
     // The first append only returns the current routing.
-    *fixture.faults.plan.lock().unwrap() = vec![(Op::Append, 2, Failure::After)];
+    *fixture.faults.plan.lock() = vec![(Op::Append, 2, Failure::After)];
     fixture.route().await;
-    let reservations = fixture.recorder.reservations.lock().unwrap();
+    let reservations = fixture.recorder.reservations.lock();
     assert_eq!(reservations.unanswered, [lane("acme")], "it may have been leased");
-    assert!(reservations.pre_leases.is_empty() && fixture.recorder.woken.lock().unwrap().is_empty());
+    assert!(reservations.pre_leases.is_empty() && fixture.recorder.woken.lock().is_empty());
 }
 
 /// Each operation fails at its first, second, … call, without effect or with its reply lost.
@@ -112,7 +108,7 @@ async fn nothing_is_lost_repeated_or_reordered_whichever_operation_fails() {
                 let fixture = RouterFixture::new().await;
                 fixture.publish_thirty().await;
                 // Two failures in a row: the retry fails as well.
-                *fixture.faults.plan.lock().unwrap() = vec![(op, nth, failure), (op, nth + 1, failure)];
+                *fixture.faults.plan.lock() = vec![(op, nth, failure), (op, nth + 1, failure)];
                 fixture.route().await;
                 fixture.assert_thirty(&format!("{op:?} {nth} {failure:?}")).await;
                 let counts =
@@ -203,8 +199,8 @@ async fn a_refused_event_is_never_stored_after_a_later_one_of_its_workspace() {
             let fixture = RouterFixture::new().await;
             // Once in its group and three times alone, in each of three rounds.
             fixture.faults.check(refuse_first("acme-0", 12));
-            *fixture.faults.plan.lock().unwrap() = vec![(Op::Append, nth, failure)];
-            *fixture.faults.outage.lock().unwrap() = outage;
+            *fixture.faults.plan.lock() = vec![(Op::Append, nth, failure)];
+            *fixture.faults.outage.lock() = outage;
             for n in 0..3 {
                 fixture.publish("acme", &format!("acme-{n}")).await;
             }
@@ -225,7 +221,7 @@ async fn no_event_is_rejected_if_the_store_becomes_unavailable_during_the_isolat
     for (nth, failure) in (1..=9).flat_map(|nth| [(nth, Failure::Before), (nth, Failure::After)]) {
         let fixture = RouterFixture::new().await;
         fixture.faults.check(refuse_first("acme-0", 4));
-        *fixture.faults.plan.lock().unwrap() = vec![(Op::Append, nth, failure), (Op::Append, nth + 1, failure)];
+        *fixture.faults.plan.lock() = vec![(Op::Append, nth, failure), (Op::Append, nth + 1, failure)];
         fixture.publish_thirty().await;
         fixture.route().await;
         fixture.assert_thirty(&format!("{nth} {failure:?}")).await;
@@ -294,8 +290,7 @@ async fn no_event_is_rejected_while_the_store_refuses_everything() {
 async fn events_stay_in_rabbitmq_while_the_store_is_full() {
     let fixture = RouterFixture::new().await;
     fixture.faults.check(|_| Some(StoreError::Full("OOM".to_owned())));
-    *fixture.faults.memory_usage.lock().unwrap() =
-        MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
+    *fixture.faults.memory_usage.lock() = MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
     fixture.publish_thirty().await;
     let stop = CancellationToken::new();
     tokio::join!(fixture.router(8).run(stop.clone()), async {
@@ -306,7 +301,7 @@ async fn events_stay_in_rabbitmq_while_the_store_is_full() {
         assert_eq!(fixture.faults.count(Op::Subscribe), 1, "it does not subscribe while the store is full");
         assert_eq!(fixture.recorder.count("Intake { is_running: false"), 1, "reported once");
         fixture.faults.check(|_| None);
-        *fixture.faults.memory_usage.lock().unwrap() = MemoryUsage::default();
+        *fixture.faults.memory_usage.lock() = MemoryUsage::default();
         fixture.until("the queue is empty", || fixture.broker.depth() == (0, 0)).await;
         stop.cancel();
     });
@@ -318,8 +313,7 @@ async fn events_stay_in_rabbitmq_while_the_store_is_full() {
 async fn a_router_stops_reporting_a_full_store_once_another_one_has_taken_over() {
     let fixture = RouterFixture::new().await;
     fixture.faults.check(|_| Some(StoreError::Full("OOM".to_owned())));
-    *fixture.faults.memory_usage.lock().unwrap() =
-        MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
+    *fixture.faults.memory_usage.lock() = MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
     fixture.publish("acme", "acme-0").await;
     let stop = CancellationToken::new();
     tokio::join!(fixture.router(8).run(stop.clone()), async {
@@ -331,7 +325,7 @@ async fn a_router_stops_reporting_a_full_store_once_another_one_has_taken_over()
         let mut other = fixture.broker.subscribe(0, 8).await.unwrap();
         let taken = other.next(8).await.unwrap();
         other.ack(taken[0].tag).await.unwrap();
-        *fixture.faults.memory_usage.lock().unwrap() = MemoryUsage::default();
+        *fixture.faults.memory_usage.lock() = MemoryUsage::default();
         fixture.until("the recovery is reported", || fixture.recorder.count("Intake { is_running: true") == 1).await;
         stop.cancel();
         other.close().await;
@@ -343,7 +337,7 @@ async fn a_store_that_never_responds_is_not_waited_for_forever() {
     for op in [Op::OpenAppender, Op::Append, Op::Persist] {
         let fixture = RouterFixture::new().await;
         fixture.publish_thirty().await;
-        *fixture.faults.plan.lock().unwrap() = vec![(op, 1, Failure::Hang)];
+        *fixture.faults.plan.lock() = vec![(op, 1, Failure::Hang)];
         fixture.route().await;
         fixture.assert_thirty(&format!("{op:?} hangs")).await;
         assert_eq!(fixture.faults.count(Op::Subscribe), 2);
@@ -354,7 +348,7 @@ async fn a_store_that_never_responds_is_not_waited_for_forever() {
 async fn a_lost_subscription_is_detected_while_the_batch_waits_for_the_store() {
     let fixture = RouterFixture::new().await;
     fixture.publish_thirty().await;
-    *fixture.faults.plan.lock().unwrap() = vec![(Op::Append, 1, Failure::Hang)];
+    *fixture.faults.plan.lock() = vec![(Op::Append, 1, Failure::Hang)];
     let stop = CancellationToken::new();
     tokio::join!(fixture.router(8).run(stop.clone()), async {
         tokio::time::sleep(Duration::from_secs(1)).await;

@@ -4,10 +4,11 @@
 //! earlier report has named, so the Cluster is still found when all nodes of the URLs are gone.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::future::join_all;
 use futures_util::{FutureExt as _, StreamExt as _, stream};
+use parking_lot::Mutex;
 use recadero_core::store::{Result, StoreError};
 use redis::cluster::{ClusterClient, NodeAddress};
 use redis::cluster_routing::Slot;
@@ -94,7 +95,7 @@ impl Cluster {
     /// The first node that reports the slots, and its report. The error is that of the first URL.
     pub async fn find_node(&self, access: &Logins) -> Result<(Server, SlotMap)> {
         let mut servers = self.configured.clone();
-        for node in &self.discovered().nodes {
+        for node in &self.discovered.lock().nodes {
             if self.configured.iter().all(|server| server.node().as_ref() != Some(node)) {
                 servers.push(self.server(node));
             }
@@ -133,13 +134,13 @@ impl Cluster {
 
     /// Finds out which primaries are silent.
     pub async fn ping_primaries(&self, access: &Logins) {
-        let primaries = self.discovered().primaries.iter().map(|node| (node.clone(), self.server(node))).collect();
+        let primaries = self.discovered.lock().primaries.iter().map(|node| (node.clone(), self.server(node))).collect();
         self.silent.ping_all(primaries, access).await;
     }
 
     /// Asks all primaries which of them stores a slot. Succeeds if most of them name `node`, and none another one.
     pub async fn confirm_primary(&self, node: &Node, slot: Slot, access: &Logins) -> std::result::Result<(), String> {
-        let primaries: Vec<Server> = self.discovered().primaries.iter().map(|node| self.server(node)).collect();
+        let primaries: Vec<Server> = self.discovered.lock().primaries.iter().map(|node| self.server(node)).collect();
         let reports = join_all(primaries.iter().map(|server| read_slots(server, access))).await;
         let named: Vec<&Node> = reports.iter().flatten().filter_map(|slots| slots.primary_of(slot)).collect();
         if let Some((host, port)) = named.iter().find(|other| **other != node) {
@@ -154,7 +155,7 @@ impl Cluster {
     /// Remembers the nodes. Returns what is cancelled when the primaries change.
     fn note(&self, slots: &SlotMap) -> CancellationToken {
         let primaries: BTreeSet<Node> = slots.primaries().map(|(node, _)| node.clone()).collect();
-        let mut discovered = self.discovered();
+        let mut discovered = self.discovered.lock();
         discovered.nodes = slots.nodes().into_iter().cloned().collect();
         if discovered.primaries != primaries {
             std::mem::take(&mut discovered.replaced).cancel();
@@ -184,10 +185,6 @@ impl Cluster {
 
     fn url_host(&self) -> String {
         self.configured[0].node().unwrap_or_default().0
-    }
-
-    fn discovered(&self) -> MutexGuard<'_, Discovered> {
-        self.discovered.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

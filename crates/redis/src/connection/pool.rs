@@ -6,8 +6,8 @@
 //!
 //! An operation that waits for replicas borrows a connection for itself, because `WAIT` blocks its connection.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _};
@@ -55,7 +55,7 @@ pub struct Borrowed<'a> {
 impl Borrowed<'_> {
     /// Lets a later operation use the connection.
     pub fn give_back(self) {
-        self.shared.spare().push((Instant::now(), self.connection));
+        self.shared.spare.lock().push((Instant::now(), self.connection));
     }
 }
 
@@ -65,19 +65,13 @@ struct Shared {
     next_slot: AtomicUsize,
     borrowers: Semaphore,
     /// The connections that were given back, and when. The latest is last.
-    spare: std::sync::Mutex<Vec<(Instant, Connection)>>,
-}
-
-impl Shared {
-    fn spare(&self) -> std::sync::MutexGuard<'_, Vec<(Instant, Connection)>> {
-        self.spare.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+    spare: parking_lot::Mutex<Vec<(Instant, Connection)>>,
 }
 
 /// The place of one connection.
 #[derive(Default)]
 struct Slot {
-    state: std::sync::Mutex<SlotState>,
+    state: parking_lot::Mutex<SlotState>,
     /// Held while a connection is opened, so that only one operation opens it. `state` must not be locked for so long.
     connecting: Mutex<()>,
 }
@@ -92,14 +86,9 @@ struct SlotState {
 }
 
 impl Slot {
-    fn state(&self) -> std::sync::MutexGuard<'_, SlotState> {
-        // A poisoned state is still valid, because nothing can panic between changes that belong together.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The current connection with its number, if there is one. Fails during [`RECONNECT_DELAY`].
     fn current(&self) -> Result<Option<(u64, Connection)>> {
-        let state = self.state();
+        let state = self.state.lock();
         match &state.connect_error {
             Some(error) => Err(error.clone()),
             None => {
@@ -123,7 +112,7 @@ impl ConnectionPool {
         let shared = &*self.shared;
         let permit = shared.borrowers.acquire().await.expect("the semaphore is never closed");
         let mut spare = {
-            let mut spare = shared.spare();
+            let mut spare = shared.spare.lock();
             spare.retain(|(since, connection)| since.elapsed() < SPARE_FOR && !connection.is_outdated());
             spare.pop()
         };
@@ -200,8 +189,8 @@ impl ConnectionPool {
             && !SilentPrimaries::has_caused(error)
         {
             // The spare connections have probably ended too.
-            self.shared.spare().clear();
-            let mut state = self.shared.slots[index].state();
+            self.shared.spare.lock().clear();
+            let mut state = self.shared.slots[index].state.lock();
             // Another operation may have replaced the connection already.
             if Some(state.opened) == number {
                 state.connection = None;
@@ -222,7 +211,7 @@ impl ConnectionPool {
             return Ok(current);
         }
         let opened = self.shared.connector.connect().await;
-        let mut state = slot.state();
+        let mut state = slot.state.lock();
         match opened {
             Ok(connection) => {
                 state.opened += 1;
@@ -234,7 +223,7 @@ impl ConnectionPool {
                 let shared = self.shared.clone();
                 tokio::spawn(async move {
                     tokio::time::sleep(RECONNECT_DELAY).await;
-                    shared.slots[index].state().connect_error = None;
+                    shared.slots[index].state.lock().connect_error = None;
                 });
                 Err(error)
             }

@@ -4,10 +4,10 @@
 //! each primary is pinged over a connection of its own, and commands to a silent one fail at once.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use parking_lot::{Mutex, RwLock};
 use recadero_core::store::StoreError;
 use redis::{ErrorKind, RedisError, RedisResult};
 use tokio::net::TcpStream;
@@ -38,21 +38,21 @@ impl SilentPrimaries {
 
     /// Fails if a command for a silent primary has to be sent. `needs` is only called while there is one.
     pub fn check(&self, needs: impl Fn(&Node) -> bool) -> RedisResult<()> {
-        match self.silent().iter().find(|node| needs(node)) {
+        match self.silent.read().iter().find(|node| needs(node)) {
             Some((host, port)) => Err(RedisError::from((ErrorKind::Io, NOT_SENT, format!("{host}:{port}")))),
             None => Ok(()),
         }
     }
 
     pub fn contains(&self, node: &Node) -> bool {
-        self.silent().contains(node)
+        self.silent.read().contains(node)
     }
 
     /// Pings these primaries, and forgets all others.
     pub async fn ping_all(&self, primaries: Vec<(Node, Server)>, access: &Logins) {
         let is_primary = |node: &Node| primaries.iter().any(|(primary, _)| primary == node);
-        self.silent.write().unwrap_or_else(PoisonError::into_inner).retain(is_primary);
-        let mut connections = std::mem::take(&mut *self.connections.lock().unwrap_or_else(PoisonError::into_inner));
+        self.silent.write().retain(is_primary);
+        let mut connections = std::mem::take(&mut *self.connections.lock());
         let mut pings = Vec::new();
         for (node, server) in &primaries {
             pings.push(self.ping(node, server, connections.remove(node), access));
@@ -74,18 +74,14 @@ impl SilentPrimaries {
         let connection = answered.await;
         // A server that only refuses new clients, for example after its password has changed, still serves the old ones.
         let is_silent = connection.is_none() && (started_at.elapsed() >= SLOW_FAILURE || !is_listening(node).await);
-        let mut silent = self.silent.write().unwrap_or_else(PoisonError::into_inner);
+        let mut silent = self.silent.write();
         if is_silent {
             silent.insert(node.clone());
         } else {
             silent.remove(node);
         }
-        let mut connections = self.connections.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connections = self.connections.lock();
         connections.extend(connection.map(|connection| (node.clone(), connection)));
-    }
-
-    fn silent(&self) -> RwLockReadGuard<'_, BTreeSet<Node>> {
-        self.silent.read().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

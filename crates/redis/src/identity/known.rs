@@ -1,10 +1,10 @@
 //! What this process knows of each partition.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use recadero_core::ids::Partition;
 use recadero_core::store::identity::{Appends, Known, Stamp, UNKNOWN_IDENTITY};
 
@@ -46,11 +46,11 @@ impl Identities {
 
     /// Whether any partition lacks its data.
     pub fn is_lost(&self) -> bool {
-        self.lock().iter().any(|seen| seen.known.is_lost)
+        self.partitions.lock().iter().any(|seen| seen.known.is_lost)
     }
 
     pub fn of(&self, partition: Partition) -> Seen {
-        self.lock()[usize::from(partition.0)]
+        self.partitions.lock()[usize::from(partition.0)]
     }
 
     pub fn has_had_workspace(&self) -> bool {
@@ -99,7 +99,7 @@ impl Identities {
 
     /// Takes in that a partition has data that may be used. An append may have been answered since it was read.
     pub fn note_intact(&self, partition: Partition, stamp: Stamp, now: Duration) {
-        let seen = &mut self.lock()[usize::from(partition.0)];
+        let seen = &mut self.partitions.lock()[usize::from(partition.0)];
         if seen.known.stamp.identity != stamp.identity {
             *seen = Seen::default();
         }
@@ -112,12 +112,12 @@ impl Identities {
     /// Whether data that has come back still counts as lost. It may be a recent backup, which only the router can tell that
     /// has acknowledged the last events.
     pub fn is_in_doubt(&self, partition: Partition, now: Duration) -> bool {
-        now < *self.lock()[usize::from(partition.0)].doubted_at.get_or_insert(now) + DOUBTED_FOR
+        now < *self.partitions.lock()[usize::from(partition.0)].doubted_at.get_or_insert(now) + DOUBTED_FOR
     }
 
     /// Takes in that a partition lacks the data with this stamp.
     pub fn note_lost(&self, partition: Partition, stamp: Stamp) {
-        let seen = &mut self.lock()[usize::from(partition.0)];
+        let seen = &mut self.partitions.lock()[usize::from(partition.0)];
         if seen.known.stamp.identity != stamp.identity {
             *seen = Seen::default();
         }
@@ -127,13 +127,9 @@ impl Identities {
     }
 
     fn change(&self, partition: Partition, stamp: Stamp, change: impl FnOnce(&mut Seen)) {
-        let seen = &mut self.lock()[usize::from(partition.0)];
+        let seen = &mut self.partitions.lock()[usize::from(partition.0)];
         if seen.known.stamp.identity == stamp.identity && stamp.identity != UNKNOWN_IDENTITY {
             change(seen);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<Seen>> {
-        self.partitions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -4,10 +4,10 @@
 //! The key `borrowers` lists these endpoints. A damaged list or borrower is skipped and reported, and keeps its memory.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::borrowing::{Borrower, DROPS_PER_STEP, borrowed_bytes};
 use recadero_core::memory_pressure::relief::scale;
@@ -39,7 +39,7 @@ impl RedisStore {
         let partition = self.partition(workspace);
         let (_, max) = self.memory_at(partition).await?;
         let reading = (max > 0, self.clock.monotonic());
-        self.limit_readings.lock().unwrap_or_else(PoisonError::into_inner).insert(partition, reading);
+        self.limit_readings.lock().insert(partition, reading);
         Ok(max > 0)
     }
 
@@ -48,7 +48,7 @@ impl RedisStore {
         if !self.policy.backlog_borrow || self.registration.format() < FORMAT_BORROWING {
             return Some(false);
         }
-        let readings = self.limit_readings.lock().unwrap_or_else(PoisonError::into_inner);
+        let readings = self.limit_readings.lock();
         let (has_limit, read_at) = *readings.get(&self.partition(workspace))?;
         (self.clock.monotonic() < read_at + READING_AGE_MAX).then_some(has_limit)
     }

@@ -1,10 +1,9 @@
 //! The two passes through a partition: the sweep visits all endpoints, and the other one those whose visit is due.
 
-use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::leases::clock_steps::{ClockReading, ClockWatch};
+use recadero_core::leases::clock_steps::ClockReading;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::maintenance::MaintenanceStep;
 use recadero_core::store::{Result, StoreError};
@@ -169,11 +168,11 @@ impl RedisStore {
         let RoundReply { ids_bytes, releasing, purging, now_ms, late_notices } =
             self.run_begin(partition, false).await?;
         let reading = ClockReading { store_ms: now_ms, asked_at, answered_at: self.monotonic() };
-        step.clock_step_ms = self.clock_watch().step_ms(partition, reading);
+        step.clock_step_ms = self.clock_watch.lock().step_ms(partition, reading);
         if step.clock_step_ms.is_some_and(i64::is_positive) {
             self.run_begin(partition, true).await?;
         }
-        self.clock_watch().record(partition, reading);
+        self.clock_watch.lock().record(partition, reading);
         let mut shortened = late_notices;
         step.has_shortened_waits = shortened > 0;
         for _ in 1..MAINTAIN_STEPS_MAX {
@@ -216,9 +215,5 @@ impl RedisStore {
     /// The monotonic time with which the time of scripts is compared.
     pub(super) fn monotonic(&self) -> Duration {
         self.script_clock.as_ref().unwrap_or(&self.clock).monotonic()
-    }
-
-    pub(super) fn clock_watch(&self) -> MutexGuard<'_, ClockWatch> {
-        self.clock_watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

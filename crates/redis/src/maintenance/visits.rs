@@ -130,7 +130,7 @@ impl RedisStore {
         for ((workspace, endpoint), generations) in endpoints {
             generations.add_all_lanes(&mut frame, workspace, endpoint);
         }
-        let trusted_until_ms = self.clock_watch().trusted_until_ms(self.partition(first), self.monotonic());
+        let trusted_until_ms = self.clock_watch.lock().trusted_until_ms(self.partition(first), self.monotonic());
         let WaitLimits { retry_ms, enabled_ms, disabled_ms } = WaitLimits::of(&self.policy);
         let lease_ms = millis(self.policy.longest_timeout() + LEASE_MARGIN);
         let wait_limits = LongestWaits { retry_ms, enabled_ms, disabled_ms, lease_ms };

@@ -6,8 +6,8 @@
 use std::error::Error;
 use std::io;
 use std::net::IpAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use recadero_core::attempts::remark::{Address, DialFailure, Dials, Remark};
 use recadero_core::webhook::guard::Guard;
 
@@ -38,7 +38,7 @@ enum State {
 impl DialLog {
     /// Starts a new log for a host's addresses, replacing that of an earlier connection.
     pub fn begin(&self, addresses: &[IpAddr]) {
-        *self.lock() = addresses.iter().map(|address| Dial { address: *address, state: State::Untried }).collect();
+        *self.0.lock() = addresses.iter().map(|address| Dial { address: *address, state: State::Untried }).collect();
     }
 
     /// Records that an address is being dialled.
@@ -66,7 +66,7 @@ impl DialLog {
 
     /// The note for the attempt's row, or `None` if only one address was dialled.
     pub fn note(&self) -> Option<Remark> {
-        let dials = self.lock();
+        let dials = self.0.lock();
         if dials.iter().filter(|dial| !matches!(dial.state, State::Untried)).count() < 2 {
             return None;
         }
@@ -87,13 +87,9 @@ impl DialLog {
     }
 
     fn set(&self, number: usize, state: State) {
-        if let Some(dial) = self.lock().get_mut(number) {
+        if let Some(dial) = self.0.lock().get_mut(number) {
             dial.state = state;
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<Dial>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

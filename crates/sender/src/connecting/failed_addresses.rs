@@ -17,9 +17,10 @@
 
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::ids::WorkspaceId;
 use url::Url;
 
@@ -73,7 +74,7 @@ impl Default for FailedAddresses {
 impl FailedAddresses {
     /// The failures of a URL at addresses that have not delivered since.
     pub fn of(&self, target: &Target) -> Option<Failures> {
-        let mut urls = self.lock();
+        let mut urls = self.0.lock();
         let failures = urls.failures.get(target)?;
         if failures.addresses.is_empty() {
             urls.failures.pop(target);
@@ -83,7 +84,7 @@ impl FailedAddresses {
     }
 
     pub fn record_delivery(&self, target: Target, address: IpAddr) {
-        let mut urls = self.lock();
+        let mut urls = self.0.lock();
         if let Some(failures) = urls.failures.peek_mut(&target) {
             failures.home = Some(address);
             failures.addresses.retain(|failed| failed.address != address);
@@ -96,7 +97,7 @@ impl FailedAddresses {
 
     /// Records a status that the endpoint does not accept, or a missing response. Returns whether the address is avoided.
     pub fn record_failure(&self, target: Target, address: IpAddr, status: Option<u16>) -> bool {
-        let mut urls = self.lock();
+        let mut urls = self.0.lock();
         let known = urls.failures.peek(&target);
         let home = known.map_or_else(|| urls.homes.peek(&target).copied(), |failures| failures.home);
         let is_home = home == Some(address);
@@ -119,7 +120,7 @@ impl FailedAddresses {
     /// at another, or another URL's failures have steered the connection here. `failures` are those that were known when the
     /// request began.
     pub fn doubts_gone(&self, target: &Target, failures: Option<&Failures>, address: IpAddr, is_steered: bool) -> bool {
-        let home = failures.map_or_else(|| self.lock().homes.peek(target).copied(), |failures| failures.home);
+        let home = failures.map_or_else(|| self.0.lock().homes.peek(target).copied(), |failures| failures.home);
         match failures.and_then(Failures::previous) {
             _ if home == Some(address) => false,
             Some(previous) => previous.address != address && previous.status != Some(410),
@@ -129,11 +130,7 @@ impl FailedAddresses {
 
     /// Forgets the failures of a URL whose host has only one address left.
     pub fn forget(&self, target: &Target) {
-        self.lock().failures.pop(target);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Urls> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().failures.pop(target);
     }
 }
 

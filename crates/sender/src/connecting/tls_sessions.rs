@@ -8,10 +8,10 @@
 
 use std::fmt;
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 use rustls::NamedGroup;
 use rustls::client::{ClientSessionStore, Tls12ClientSessionValue, Tls13ClientSessionValue};
@@ -67,11 +67,11 @@ impl TlsSessions {
     }
 
     fn save(&self, name: ServerName<'static>, change: impl FnOnce(&mut Host)) {
-        change(self.hosts.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_mut(name, Host::default));
+        change(self.hosts.lock().get_or_insert_mut(name, Host::default));
     }
 
     fn find<T>(&self, name: &ServerName<'_>, part: impl FnOnce(&mut Host) -> Option<T>) -> Option<T> {
-        self.hosts.lock().unwrap_or_else(PoisonError::into_inner).get_mut(&name.to_owned()).and_then(part)
+        self.hosts.lock().get_mut(&name.to_owned()).and_then(part)
     }
 }
 

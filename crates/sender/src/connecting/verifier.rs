@@ -1,8 +1,9 @@
 //! Verifies the certificates of receivers with the current roots, and tells the sessions until when that holds.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::webhook::client_certificate::valid_until;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -32,7 +33,7 @@ impl Trust {
 
     fn verifier(&self) -> Arc<WebPkiServerVerifier> {
         let renewed = self.renewal.current();
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.current.lock();
         // The renewal returns only valid roots.
         if let Some(pem) = renewed.filter(|pem| current.0.as_ref() != Some(pem))
             && let Ok(verifier) = verifier(&self.system, Some(&pem))

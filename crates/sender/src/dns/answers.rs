@@ -7,10 +7,10 @@
 
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::probe::Probe;
@@ -46,7 +46,7 @@ impl Default for AnswerCache {
 impl AnswerCache {
     /// The cached answer for a name.
     pub fn get(&self, host: &str) -> Option<CachedAnswer> {
-        let mut names = self.lock();
+        let mut names = self.0.lock();
         let (expires_at, answer) = names.get(host)?;
         (Instant::now() < *expires_at).then(|| answer.clone())
     }
@@ -58,7 +58,7 @@ impl AnswerCache {
 
     /// Puts addresses ahead of the cached ones of a name.
     pub fn add(&self, host: &str, late: &[IpAddr]) {
-        if let Some((_, CachedAnswer::Addresses(addresses))) = self.lock().peek_mut(host) {
+        if let Some((_, CachedAnswer::Addresses(addresses))) = self.0.lock().peek_mut(host) {
             addresses.retain(|address| !late.contains(address));
             addresses.splice(..0, late.iter().copied());
             addresses.truncate(ADDRESSES_MAX);
@@ -67,13 +67,9 @@ impl AnswerCache {
 
     fn insert(&self, host: &str, answer: CachedAnswer, ttl: Duration) {
         match ttl.is_zero() {
-            true => self.lock().pop(host),
-            false => self.lock().put(host.to_owned(), (Instant::now() + ttl.min(TTL_MAX), answer)),
+            true => self.0.lock().pop(host),
+            false => self.0.lock().put(host.to_owned(), (Instant::now() + ttl.min(TTL_MAX), answer)),
         };
-    }
-
-    fn lock(&self) -> MutexGuard<'_, LruCache<String, (Instant, CachedAnswer)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -130,7 +126,7 @@ mod tests {
         assert_eq!(cache.get("a"), None);
         for n in 0..3 * NAMES_MAX.get() {
             insert(&cache, &n.to_string(), 30);
-            assert!(cache.lock().len() <= NAMES_MAX.get());
+            assert!(cache.0.lock().len() <= NAMES_MAX.get());
         }
     }
 

@@ -7,13 +7,14 @@
 //! do not know, so it also asks for the names that last had an address.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hickory_resolver::lookup::Lookup as Answer;
 use hickory_resolver::net::NetError;
 use hickory_resolver::proto::rr::{Name, RecordType};
 use hickory_resolver::{ConnectionProvider, Resolver};
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// How long the name servers may be silent before a lookup sends a probe query, and the time between two of them.
@@ -66,7 +67,7 @@ impl Probe {
         let result = resolver.lookup(name.clone(), record_type).await;
         if matches!(result, Ok(_) | Err(NetError::Dns(_))) && !is_local(name) {
             self.record_answer();
-            let names = &mut self.lock().names;
+            let names = &mut self.0.lock().names;
             if result.is_ok() && record_type == RecordType::A && !names.contains(name) {
                 names.push_front(name.clone());
                 names.truncate(NAMES_MAX);
@@ -77,12 +78,12 @@ impl Probe {
 
     /// Records that a name server has answered.
     pub fn record_answer(&self) {
-        self.lock().last_answer_at = Some(Instant::now());
+        self.0.lock().last_answer_at = Some(Instant::now());
     }
 
     /// Whether a name server has answered a moment ago, and not before `since`.
     pub fn is_up(&self, since: Instant) -> bool {
-        self.lock().last_answer_at.is_some_and(|at| at >= since && at.elapsed() <= UP_FOR)
+        self.0.lock().last_answer_at.is_some_and(|at| at >= since && at.elapsed() <= UP_FOR)
     }
 
     /// Watches the name servers for a lookup that began at `since`. Returns only if they are down.
@@ -90,7 +91,7 @@ impl Probe {
         let (mut silent_since, mut unanswered) = (since, 0);
         loop {
             sleep_until(silent_since + PROBE_INTERVAL).await;
-            let last_answer_at = self.lock().last_answer_at;
+            let last_answer_at = self.0.lock().last_answer_at;
             match last_answer_at.filter(|at| *at > silent_since) {
                 Some(at) => (silent_since, unanswered) = (at, 0),
                 None if unanswered == UNANSWERED_MAX => return,
@@ -106,7 +107,7 @@ impl Probe {
     /// Whether the name servers are why a lookup that began at `since` has ended without an answer.
     pub async fn were_down<P: ConnectionProvider>(&self, resolver: &Resolver<P>, since: Instant) -> bool {
         // An answer that arrives from now on would not show that they were up during the lookup.
-        if since.elapsed() >= PROBED_AFTER && self.lock().last_answer_at.is_none_or(|at| at < since) {
+        if since.elapsed() >= PROBED_AFTER && self.0.lock().last_answer_at.is_none_or(|at| at < since) {
             return true;
         }
         let until_up = async {
@@ -123,7 +124,7 @@ impl Probe {
 
     /// Sends a probe query in the background, because its answer serves all lookups.
     fn send_probe<P: ConnectionProvider>(&self, resolver: &Resolver<P>) {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         if state.last_probe_at.is_some_and(|at| at.elapsed() < PROBE_INTERVAL_MIN) {
             return;
         }
@@ -135,10 +136,6 @@ impl Probe {
                 let _ = timeout(PROBE_TIME_MAX, probe.query(&resolver, &name, record_type)).await;
             });
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

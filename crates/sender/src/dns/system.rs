@@ -11,11 +11,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::Dns;
@@ -83,7 +84,7 @@ impl SystemLookup {
 
     /// The current DNS client. The files are small and local, so they are read without a blocking task.
     fn dns(&self) -> Option<Arc<Dns>> {
-        let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut loaded = self.loaded.lock();
         let now = Instant::now();
         if loaded.checked_at.is_some_and(|checked_at| now < checked_at + CHECK_INTERVAL) {
             return loaded.dns.clone();

@@ -6,11 +6,11 @@
 //!   During that time, each of its requests gets a new connection.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use http::header::SERVER;
 use http::{HeaderMap, HeaderName};
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 use recadero_core::webhook::IDLE_MAX;
 use url::Url;
@@ -94,7 +94,7 @@ impl ClosingHosts {
 
     /// Whether the host of a URL closes the connection after each response.
     pub fn contains(&self, url: &Url) -> bool {
-        let hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);
+        let hosts = self.hosts.lock();
         // Usually empty, which saves building the key.
         !hosts.is_empty()
             && hosts
@@ -109,7 +109,7 @@ impl ClosingHosts {
         if !first_reuse || now.saturating_sub(unanswered.idle_since) > CLOSED_AT_ONCE {
             return;
         }
-        let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut hosts = self.hosts.lock();
         let host = host_key(url);
         if hosts.len() >= HOSTS_MAX && !hosts.contains_key(&host) {
             hosts.retain(|_, host| now < host.expires_at);
@@ -124,7 +124,7 @@ impl ClosingHosts {
 
     /// Records that a reused connection served another request, and forgets its host.
     pub fn record_reuse(&self, url: &Url) {
-        let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut hosts = self.hosts.lock();
         if !hosts.is_empty() {
             hosts.remove(&host_key(url));
         }

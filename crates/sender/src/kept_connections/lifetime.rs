@@ -5,11 +5,11 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Context;
 use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::kept_connections::connection::ChosenConnection;
 
@@ -44,14 +44,14 @@ pub struct History {
 impl Lifetime {
     /// Locks the history.
     pub fn history(&self) -> MutexGuard<'_, History> {
-        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+        self.history.lock()
     }
 
     /// Records a response, after which the connection may be idle for `idle_max`.
     pub fn record_response(&self, chosen: &ChosenConnection, idle_max: Duration) {
         let is_first = self.history().idle_max.replace(idle_max).is_none();
         if is_first {
-            let mut pooled = self.pooled();
+            let mut pooled = self.pooled.lock();
             *pooled = (!self.has_ended()).then(|| chosen.clone());
         }
         if idle_max.is_zero() {
@@ -61,7 +61,7 @@ impl Lifetime {
 
     /// Takes the connection out of the pool, and closes it unless a request is open.
     pub fn retire(&self) {
-        if let Some(pooled) = &*self.pooled() {
+        if let Some(pooled) = &*self.pooled.lock() {
             pooled.retire();
         }
         self.is_retired.store(true, Ordering::Release);
@@ -82,16 +82,12 @@ impl Lifetime {
     /// Records that the socket is closed.
     pub fn end(&self) {
         self.has_ended.store(true, Ordering::Release);
-        self.pooled().take();
+        self.pooled.lock().take();
         self.reader.take();
     }
 
     /// Whether the socket is closed.
     pub fn has_ended(&self) -> bool {
         self.has_ended.load(Ordering::Acquire)
-    }
-
-    fn pooled(&self) -> MutexGuard<'_, Option<ChosenConnection>> {
-        self.pooled.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -28,10 +28,11 @@
 use std::collections::HashMap;
 use std::mem;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::clock::Clock;
 use recadero_core::ids::WorkspaceId;
 use tokio::net::TcpStream;
@@ -120,7 +121,7 @@ impl OpenConnections {
         let (state, opened_at) = (ConnectionState::default(), self.clock.monotonic());
         state.lifetime().history().idle_since = opened_at;
         let (opened_for, workspace) = (Arc::downgrade(attempt), attempt.workspace.clone());
-        let mut hosts = self.lock();
+        let mut hosts = self.hosts.lock();
         if hosts.connected.is_empty() {
             tokio::spawn(self.clone().sweep_until_empty());
         }
@@ -133,7 +134,7 @@ impl OpenConnections {
     /// Closes the connections to a URL's host that have been idle for longer than [`CAUTIOUS_IDLE_MAX`].
     pub fn close_long_idle(&self, url: &Url) {
         let host = (url.host_str().unwrap_or_default().to_owned(), url.port_or_known_default().unwrap_or_default());
-        let (now, hosts) = (self.clock.monotonic(), self.lock());
+        let (now, hosts) = (self.clock.monotonic(), self.hosts.lock());
         for open in hosts.connected.get(&host).into_iter().flat_map(|host| &host.connections) {
             if open.idle_for(now).is_some_and(|idle| idle > CAUTIOUS_IDLE_MAX) {
                 open.state.lifetime().retire();
@@ -143,23 +144,19 @@ impl OpenConnections {
 
     /// Makes the next sweep close half of the idle connections, because an attempt lacks what they hold.
     pub fn record_shortage(&self) {
-        let mut hosts = self.lock();
+        let mut hosts = self.hosts.lock();
         hosts.has_shortage = !hosts.connected.is_empty();
     }
 
     async fn sweep_until_empty(self: Arc<Self>) {
         loop {
             sleep(SWEEP_EVERY).await;
-            let mut hosts = self.lock();
+            let mut hosts = self.hosts.lock();
             hosts.sweep(self.idle_max, self.descriptors, self.clock.monotonic());
             if hosts.connected.is_empty() {
                 return;
             }
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Hosts> {
-        self.hosts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,9 +4,9 @@
 //! it, with the number of events since the line before.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// The shortest time between two lines about the same subject.
@@ -36,7 +36,7 @@ impl<K: Ord> LineLimiter<K> {
     /// Records events. Returns the number to log, or `None` if there was a line within the last minute.
     pub fn record(&self, subject: K, count: u64) -> Option<u64> {
         let now = Instant::now();
-        let mut lines = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lines = self.0.lock();
         if let Some(line) = lines.get_mut(&subject) {
             line.unlogged += count;
             if now.duration_since(line.logged_at) < INTERVAL {

@@ -1,7 +1,8 @@
 use std::io::Write;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::attempts::attempt::{FailureReason, Shortage};
 use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
@@ -14,7 +15,7 @@ struct Buffer(Arc<Mutex<Vec<u8>>>);
 
 impl Write for Buffer {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        self.0.lock().expect("not poisoned").write(bytes)
+        self.0.lock().write(bytes)
     }
 
     fn flush(&mut self) -> std::io::Result<()> {
@@ -34,7 +35,7 @@ fn lines_from_lapin_are_hidden_unless_the_filter_mentions_it() {
             error!(target: "lapin::channels", "Connection error");
             error!("ours");
         });
-        buffer.0.lock().expect("not poisoned").iter().filter(|byte| **byte == b'\n').count()
+        buffer.0.lock().iter().filter(|byte| **byte == b'\n').count()
     };
     assert_eq!([count_lines("info"), count_lines("info,lapin=error")], [1, 3]);
 }
@@ -46,7 +47,7 @@ fn log(level: tracing::Level, events: &[TelemetryEvent<'_>]) -> String {
     let subscriber = subscriber.with_writer(move || EscapeInvisible(writer.clone())).finish();
     let sink = LogSink::default();
     tracing::subscriber::with_default(subscriber, || events.iter().for_each(|event| sink.record(event)));
-    let written = buffer.0.lock().expect("not poisoned").clone();
+    let written = buffer.0.lock().clone();
     String::from_utf8(written).expect("UTF-8")
 }
 

@@ -1,9 +1,9 @@
 //! Leaves out gauges that are no longer measured. Their last value would look like a quiet system.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use prometheus::proto::{Metric, MetricFamily};
 use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::TelemetryEvent;
@@ -40,14 +40,14 @@ impl Freshness {
             _ => return,
         };
         let now = self.clock.monotonic();
-        let mut measured_at = self.measured_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut measured_at = self.measured_at.lock();
         measured_at.extend(gauges.iter().map(|gauge| ((*gauge, queue.to_owned()), now)));
     }
 
     /// Removes the series whose last measurement is too old.
     pub fn remove_outdated(&self, families: &mut Vec<MetricFamily>) {
         let now = self.clock.monotonic();
-        let measured_at = self.measured_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let measured_at = self.measured_at.lock();
         for ((gauge, queue), _) in measured_at.iter().filter(|(_, at)| now >= **at + SHOWN_FOR) {
             let is_named = |family: &&mut MetricFamily| family.name().strip_prefix("recadero_") == Some(gauge);
             let is_of_other_queue = |series: &Metric| {

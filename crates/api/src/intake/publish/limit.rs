@@ -5,10 +5,10 @@
 //! as a single copy: publishing continues, and events wait in RabbitMQ.
 
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 use recadero_core::events::event_types::PlansByType;
 use recadero_core::ids::{EventType, WorkspaceId};
 use recadero_core::rate_limiter::{Rate, RateLimiter};
@@ -76,11 +76,11 @@ impl PublishLimiter {
         now: Duration,
         read: impl Future<Output = Option<u32>>,
     ) -> u32 {
-        if let Some(known) = lock(&self.endpoints).get(&key).copied().filter(|known| now < known.until) {
+        if let Some(known) = self.endpoints.lock().get(&key).copied().filter(|known| now < known.until) {
             return known.count;
         }
         let count = read.await;
-        let mut endpoints = lock(&self.endpoints);
+        let mut endpoints = self.endpoints.lock();
         let cached = match count {
             Some(count) => CachedCount { count, until: now + CACHE_TTL },
             None => CachedCount { count: endpoints.get(&key).map_or(0, |known| known.count), until: now + FAILURE_TTL },
@@ -96,10 +96,6 @@ async fn read_endpoint_count(service: &Service, workspace: &WorkspaceId, event_t
     let plans = PlansByType::new(&service.event_types, service.policy.plans.clone());
     let count = RoutingTable::new(routing, &service.event_types).subscriber_count(event_type, plans.of(event_type));
     Some(u32::try_from(count).unwrap_or(u32::MAX - 1))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -129,7 +125,7 @@ mod tests {
             limiter.endpoint_count(key, Duration::ZERO, std::future::ready(Some(1))).await;
             assert_eq!(count(&limiter, Duration::ZERO, None).await, 1_000);
         }
-        assert_eq!(lock(&limiter.endpoints).len(), CACHE_ENTRIES_MAX.get());
+        assert_eq!(limiter.endpoints.lock().len(), CACHE_ENTRIES_MAX.get());
     }
 
     #[tokio::test]

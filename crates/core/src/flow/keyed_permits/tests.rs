@@ -23,7 +23,7 @@ fn step() -> impl Strategy<Value = Step> {
 
 /// The number of permits in use, by all keys and by this one.
 fn in_use(permits: &KeyedPermits<u8>, total: usize, key: u8) -> (usize, usize) {
-    let own = permits.0.lock().get(&key).map_or(0, |share| permits.share() - share.free.available_permits());
+    let own = permits.0.by_key.lock().get(&key).map_or(0, |share| permits.share() - share.free.available_permits());
     (total - permits.0.total.available_permits(), own)
 }
 
@@ -68,7 +68,7 @@ proptest! {
         }
         held.clear();
         prop_assert_eq!(permits.0.total.available_permits(), total);
-        prop_assert!(permits.0.lock().is_empty(), "unused keys take no memory");
+        prop_assert!(permits.0.by_key.lock().is_empty(), "unused keys take no memory");
     }
 }
 
@@ -110,7 +110,7 @@ async fn a_key_only_waits_for_its_own_permits_and_takes_no_memory_afterwards() {
     taken.pop();
     assert!(next.now_or_never().is_some());
     drop(taken);
-    assert!(permits.0.lock().is_empty());
+    assert!(permits.0.by_key.lock().is_empty());
 }
 
 #[tokio::test]

@@ -38,7 +38,7 @@ async fn a_shutdown_ends_the_wait() {
     let stop = CancellationToken::new();
     let running = tokio::spawn(fixture.scheduler.run(stop.clone()));
     sleep(Duration::from_millis(2)).await;
-    assert_eq!(*fixture.receiver.0.lock().unwrap(), ["1/1"]);
+    assert_eq!(*fixture.receiver.0.lock(), ["1/1"]);
     let stopped_at = Instant::now();
     stop.cancel();
     running.await.unwrap();

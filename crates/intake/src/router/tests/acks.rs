@@ -82,7 +82,7 @@ async fn a_slow_store_does_not_delay_the_acknowledgement_of_stored_events() {
     let fixture = RouterFixture::new().await;
     publish_and_check(&fixture, 512, 5, async || {
         sleep(APPEND_INTERVAL - 4 * MS).await;
-        *fixture.faults.append_duration.lock().unwrap() = 100 * ACK_INTERVAL;
+        *fixture.faults.append_duration.lock() = 100 * ACK_INTERVAL;
         fixture.publish("acme", "acme-5").await;
         sleep(ACK_INTERVAL).await;
         assert_eq!(fixture.broker.depth(), (0, 1));
@@ -93,7 +93,7 @@ async fn a_slow_store_does_not_delay_the_acknowledgement_of_stored_events() {
 #[tokio::test(start_paused = true)]
 async fn events_whose_acknowledgement_fails_are_counted_and_delivered_once() {
     let fixture = RouterFixture::new().await;
-    *fixture.faults.plan.lock().unwrap() = vec![(Op::Ack, 2, Failure::Before)];
+    *fixture.faults.plan.lock() = vec![(Op::Ack, 2, Failure::Before)];
     let is_empty = || fixture.broker.depth() == (0, 0);
     publish_and_check(&fixture, 512, 5, async || fixture.until("the queue is empty", is_empty).await).await;
     assert_eq!(fixture.faults.count(Op::Subscribe), 2);

@@ -16,7 +16,7 @@ use crate::rejecter::DEAD_LETTER_AFTER;
 const HELD_MAX: usize = 2;
 
 fn set_alarm(fixture: &RouterFixture, is_on: bool) {
-    *fixture.faults.alarm.lock().unwrap() = is_on;
+    *fixture.faults.alarm.lock() = is_on;
 }
 
 fn has_reason(message: &OutgoingMessage) -> bool {
@@ -125,10 +125,9 @@ async fn after_a_lost_connection_only_the_rejected_messages_are_redelivered() {
 #[tokio::test(start_paused = true)]
 async fn no_publish_of_a_rejected_message_stays_in_progress_while_the_store_is_full() {
     let fixture = RouterFixture::new().await;
-    *fixture.faults.plan.lock().unwrap() = vec![(Op::Reject, 1, Failure::Hang)];
+    *fixture.faults.plan.lock() = vec![(Op::Reject, 1, Failure::Hang)];
     fixture.faults.check(|_| Some(StoreError::Full("OOM".to_owned())));
-    *fixture.faults.memory_usage.lock().unwrap() =
-        MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
+    *fixture.faults.memory_usage.lock() = MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
     fixture.publish_poison("not json").await;
     fixture.publish("acme", "acme-0").await;
     let stop = CancellationToken::new();

@@ -2,11 +2,12 @@
 //! only the reply is lost. They wrap the in-process broker and the in-memory store.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use recadero_core::broker::{Broker, Subscription};
 use recadero_core::ids::{LaneId, Partition};
 use recadero_core::message::{Message, Tag};
@@ -71,35 +72,34 @@ pub(super) struct Faults {
 
 impl Faults {
     pub(super) fn count(&self, op: Op) -> usize {
-        self.counts.lock().unwrap().get(&op).copied().unwrap_or(0)
+        self.counts.lock().get(&op).copied().unwrap_or(0)
     }
 
     pub(super) fn check(&self, check: impl Fn(&[Append]) -> Option<StoreError> + Send + 'static) {
-        *self.check.lock().unwrap() = Some(Box::new(check));
+        *self.check.lock() = Some(Box::new(check));
     }
 
     async fn next_failure(&self, op: Op) -> Option<Failure> {
         // There is an await before and after every effect, so a test can stop the router at each of them.
         yield_now().await;
         let count = {
-            let mut counts = self.counts.lock().unwrap();
+            let mut counts = self.counts.lock();
             let count = counts.entry(op).or_default();
             *count += 1;
             *count
         };
-        let failure =
-            self.plan.lock().unwrap().iter().find(|(of, nth, _)| *of == op && *nth == count).map(|fault| fault.2);
+        let failure = self.plan.lock().iter().find(|(of, nth, _)| *of == op && *nth == count).map(|fault| fault.2);
         if failure == Some(Failure::Hang) {
             std::future::pending::<()>().await;
         }
         if failure.is_some() {
-            *self.back_at.lock().unwrap() = Some(Instant::now() + *self.outage.lock().unwrap());
+            *self.back_at.lock() = Some(Instant::now() + *self.outage.lock());
         }
         failure
     }
 
     fn is_store_down(&self) -> bool {
-        self.back_at.lock().unwrap().is_some_and(|back_at| Instant::now() < back_at)
+        self.back_at.lock().is_some_and(|back_at| Instant::now() < back_at)
     }
 }
 
@@ -132,7 +132,7 @@ impl Broker for FlakyBroker {
     async fn reject(&self, rejected: Vec<OutgoingMessage>) -> std::result::Result<(), BrokerError> {
         let _in_progress = Arc::clone(&self.1.rejecting);
         let failure = self.1.next_failure(Op::Reject).await;
-        if *self.1.alarm.lock().unwrap() {
+        if *self.1.alarm.lock() {
             return Err(broker_error());
         }
         if failure != Some(Failure::Before) {
@@ -221,10 +221,10 @@ impl Appender for FlakyAppender {
         if failure == Some(Failure::Before) {
             return self.fail(store_error());
         }
-        if let Some(error) = self.1.check.lock().unwrap().as_ref().and_then(|check| check(items)) {
+        if let Some(error) = self.1.check.lock().as_ref().and_then(|check| check(items)) {
             return self.fail(error);
         }
-        let duration = *self.1.append_duration.lock().unwrap();
+        let duration = *self.1.append_duration.lock();
         if !duration.is_zero() {
             tokio::time::sleep(duration).await;
         }
@@ -234,7 +234,7 @@ impl Appender for FlakyAppender {
     }
 
     async fn persist(&self) -> Result<()> {
-        let duration = *self.1.persist_duration.lock().unwrap();
+        let duration = *self.1.persist_duration.lock();
         if !duration.is_zero() {
             tokio::time::sleep(duration).await;
         }
@@ -259,7 +259,7 @@ impl AppendStore for FlakyStore {
     }
 
     async fn memory_usage(&self) -> Result<MemoryUsage> {
-        Ok(*self.1.memory_usage.lock().unwrap())
+        Ok(*self.1.memory_usage.lock())
     }
 
     fn call_group(&self, partition: Partition) -> u16 {
@@ -299,32 +299,32 @@ impl PermitReservation for FakeReservation {
 
     fn use_pre_leases(mut self: Box<Self>, pre_leases: Vec<PreLease>) {
         self.lanes.clear();
-        self.log.lock().unwrap().pre_leases.extend(pre_leases.into_iter().map(|lease| lease.lane));
+        self.log.lock().pre_leases.extend(pre_leases.into_iter().map(|lease| lease.lane));
     }
 }
 
 impl Drop for FakeReservation {
     fn drop(&mut self) {
-        self.log.lock().unwrap().unanswered.append(&mut self.lanes);
+        self.log.lock().unanswered.append(&mut self.lanes);
     }
 }
 
 impl Recorder {
     /// The number of telemetry events whose debug output starts with `prefix`.
     pub(super) fn count(&self, prefix: &str) -> usize {
-        self.telemetry.lock().unwrap().iter().filter(|event| event.starts_with(prefix)).count()
+        self.telemetry.lock().iter().filter(|event| event.starts_with(prefix)).count()
     }
 }
 
 impl Sink for Recorder {
     fn record(&self, event: &TelemetryEvent<'_>) {
-        self.telemetry.lock().unwrap().push(format!("{event:?}"));
+        self.telemetry.lock().push(format!("{event:?}"));
     }
 }
 
 impl ReadyNotifier for Recorder {
     fn notify_ready(&self, lanes: Vec<LaneId>) {
-        self.woken.lock().unwrap().extend(lanes);
+        self.woken.lock().extend(lanes);
     }
 
     fn may_reserve(&self, _: Partition) -> bool {
@@ -332,7 +332,7 @@ impl ReadyNotifier for Recorder {
     }
 
     fn reserve(&self, items: &[Append]) -> Option<Box<dyn PermitReservation>> {
-        self.reservations.lock().unwrap().sizes.push(items.len());
+        self.reservations.lock().sizes.push(items.len());
         let lanes = items.iter().flat_map(|item| item.lanes.clone()).collect();
         let count = self.permits.load(Ordering::Relaxed);
         let permits = ReservedPermits { token: Token(1), count };

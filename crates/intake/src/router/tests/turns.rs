@@ -2,9 +2,10 @@
 //! them.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use recadero_core::store::StoreError;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -33,7 +34,7 @@ async fn flooded_queue() -> (RouterFixture, Arc<Mutex<Vec<String>>>) {
     let appended = Arc::new(Mutex::new(Vec::new()));
     let order = Arc::clone(&appended);
     fixture.faults.check(move |items| {
-        order.lock().unwrap().extend(items.iter().map(|item| item.id.to_string()));
+        order.lock().extend(items.iter().map(|item| item.id.to_string()));
         None
     });
     (fixture, appended)
@@ -66,7 +67,7 @@ async fn route(fixture: &RouterFixture) {
 async fn a_flood_of_costly_events_delays_only_its_own_workspace_and_keeps_the_order() {
     let (fixture, appended) = flooded_queue().await;
     route(&fixture).await;
-    let appended = appended.lock().unwrap().clone();
+    let appended = appended.lock().clone();
     let last = appended.iter().position(|id| id == "acme-2").unwrap();
     assert!(last < 60, "{last} of {} events were appended before one of another workspace", appended.len());
     assert_eq!(appended_ids("flood", &appended), numbered("flood", EVENTS));
@@ -80,10 +81,10 @@ async fn taking_turns_loses_repeats_and_reorders_nothing_whichever_operation_fai
     {
         for failure in [Failure::Before, Failure::After] {
             let (fixture, appended) = flooded_queue().await;
-            *fixture.faults.plan.lock().unwrap() = vec![(op, nth, failure)];
+            *fixture.faults.plan.lock() = vec![(op, nth, failure)];
             route(&fixture).await;
             let context = format!("{op:?} {nth} {failure:?}");
-            assert_eq!(appended_ids("flood", &appended.lock().unwrap()), numbered("flood", EVENTS), "{context}");
+            assert_eq!(appended_ids("flood", &appended.lock()), numbered("flood", EVENTS), "{context}");
             assert_eq!(fixture.delivered("acme").await, numbered("acme", 3), "{context}");
             assert_eq!(fixture.delivered_to("flood", "ep_7").await, numbered("flood", EVENTS), "{context}");
         }
@@ -102,7 +103,7 @@ async fn after_an_event_for_very_many_lanes_the_store_gets_as_much_time_for_othe
     for number in 0..EVENTS {
         fixture.publish("flood", &format!("flood-{number}")).await;
     }
-    *fixture.faults.append_duration.lock().unwrap() = APPEND_DURATION;
+    *fixture.faults.append_duration.lock() = APPEND_DURATION;
     let started_at = Instant::now();
     route(&fixture).await;
     assert!(started_at.elapsed() >= 2 * EVENTS * APPEND_DURATION, "{:?}", started_at.elapsed());
@@ -117,11 +118,11 @@ async fn an_event_waits_for_at_most_one_event_for_very_many_lanes() {
     for number in 0..600 {
         fixture.connect_another("flood", &format!("ep_{number}")).await;
     }
-    *fixture.faults.append_duration.lock().unwrap() = APPEND_DURATION;
+    *fixture.faults.append_duration.lock() = APPEND_DURATION;
     let appended_at = Arc::new(Mutex::new(HashMap::new()));
     let record = Arc::clone(&appended_at);
     fixture.faults.check(move |items| {
-        record.lock().unwrap().extend(items.iter().map(|item| (item.id.to_string(), Instant::now())));
+        record.lock().extend(items.iter().map(|item| (item.id.to_string(), Instant::now())));
         None
     });
     let stop = CancellationToken::new();
@@ -137,8 +138,8 @@ async fn an_event_waits_for_at_most_one_event_for_very_many_lanes() {
             tokio::time::sleep(Duration::from_millis(17)).await;
             let (id, published_at) = (format!("acme-{number}"), Instant::now());
             fixture.publish("acme", &id).await;
-            fixture.until("the event is appended", || appended_at.lock().unwrap().contains_key(&id)).await;
-            let waited = appended_at.lock().unwrap()[&id] - published_at;
+            fixture.until("the event is appended", || appended_at.lock().contains_key(&id)).await;
+            let waited = appended_at.lock()[&id] - published_at;
             assert!(waited <= APPEND_DURATION, "{id} waited for {waited:?}");
         }
         fixture.until("the queue is empty", || fixture.broker.depth() == (0, 0)).await;
@@ -180,18 +181,18 @@ async fn an_event_for_very_many_lanes_is_appended_in_parts_of_64() {
     let sizes = Arc::new(Mutex::new(Vec::new()));
     let record = Arc::clone(&sizes);
     fixture.faults.check(move |items| {
-        record.lock().unwrap().extend(items.iter().map(|item| item.lanes.len()).filter(|lanes| *lanes > 0));
+        record.lock().extend(items.iter().map(|item| item.lanes.len()).filter(|lanes| *lanes > 0));
         None
     });
     route(&fixture).await;
-    assert_eq!(*sizes.lock().unwrap(), [64, 64, 64, 64, 44].repeat(3));
+    assert_eq!(*sizes.lock(), [64, 64, 64, 64, 44].repeat(3));
 }
 
 #[tokio::test(start_paused = true)]
 async fn each_lane_gets_an_event_once_whichever_of_its_parts_fails() {
     for (nth, failure) in (2..8).flat_map(|nth| [(nth, Failure::Before), (nth, Failure::After)]) {
         let fixture = queue_of_costly_events().await;
-        *fixture.faults.plan.lock().unwrap() = vec![(Op::Append, nth, failure)];
+        *fixture.faults.plan.lock() = vec![(Op::Append, nth, failure)];
         route(&fixture).await;
         for number in 0..300 {
             let delivered = fixture.delivered_to("flood", &format!("ep_{number}")).await;
@@ -228,7 +229,7 @@ async fn a_refused_event_does_not_follow_the_first_part_of_a_later_one() {
 #[tokio::test(start_paused = true)]
 async fn the_parts_of_an_event_do_not_each_wait_for_a_slow_disk() {
     let fixture = queue_of_costly_events().await;
-    *fixture.faults.persist_duration.lock().unwrap() = Duration::from_secs(1);
+    *fixture.faults.persist_duration.lock() = Duration::from_secs(1);
     let started_at = Instant::now();
     route(&fixture).await;
     assert!(started_at.elapsed() < Duration::from_secs(5), "fifteen parts took {:?}", started_at.elapsed());
@@ -245,7 +246,7 @@ async fn with_a_raised_prefetch_an_event_behind_a_long_burst_does_not_wait_for_i
     let appended = Arc::new(Mutex::new(Vec::new()));
     let order = Arc::clone(&appended);
     fixture.faults.check(move |items| {
-        order.lock().unwrap().extend(items.iter().map(|item| item.id.to_string()));
+        order.lock().extend(items.iter().map(|item| item.id.to_string()));
         None
     });
     let stop = CancellationToken::new();
@@ -253,7 +254,7 @@ async fn with_a_raised_prefetch_an_event_behind_a_long_burst_does_not_wait_for_i
         fixture.until("the queue is empty", || fixture.broker.depth() == (0, 0)).await;
         stop.cancel();
     });
-    let position = appended.lock().unwrap().iter().position(|id| id == "acme-0").unwrap();
+    let position = appended.lock().iter().position(|id| id == "acme-0").unwrap();
     assert!(position < 600, "{position} events were appended before the one of another workspace");
     assert_eq!(fixture.delivered_to("flood", "ep_0").await, numbered("flood", 5_000));
 }

@@ -107,5 +107,5 @@ fn the_number_of_remembered_hosts_is_limited() {
     assert!(!is_remembered(HOSTS_MAX));
     time.pass(REMEMBERED_FOR);
     assert!(is_remembered(HOSTS_MAX), "expired hosts make room");
-    assert_eq!(hosts.hosts.lock().unwrap().len(), 1);
+    assert_eq!(hosts.hosts.lock().len(), 1);
 }
