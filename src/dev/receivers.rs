@@ -15,45 +15,30 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{post, put};
 use parking_lot::Mutex;
+use recadero_core::names;
 use recadero_core::webhook::challenge;
 use tokio::net::TcpListener;
 
 use super::origin_guard;
 
-/// How a receiver behaves.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Behaviour {
-    /// Answers 200 at once.
-    Fine,
-    /// Answers 200 after a delay.
-    Slow,
-    /// Always answers 500.
-    Failing,
-    /// Never answers.
-    Hanging,
-    /// Answers 503 to the first two attempts of an event, and 200 to the third.
-    Recovering,
-}
-
-impl Behaviour {
-    /// All behaviours in display order.
-    pub const ALL: [Self; 5] = [Self::Fine, Self::Slow, Self::Failing, Self::Hanging, Self::Recovering];
-
-    /// The behaviour's name. The receiver that starts with this behaviour has the same name.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Fine => "fine",
-            Self::Slow => "slow",
-            Self::Failing => "failing",
-            Self::Hanging => "hanging",
-            Self::Recovering => "recovering",
-        }
+names! {
+    /// How a receiver behaves.
+    ///
+    /// They are shown in this order. Each has the name of the receiver that starts with it.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum Behaviour {
+        /// Answers 200 at once.
+        Fine = "fine",
+        /// Answers 200 after a delay.
+        Slow = "slow",
+        /// Always answers 500.
+        Failing = "failing",
+        /// Never answers.
+        Hanging = "hanging",
+        /// Answers 503 to the first two attempts of an event, and 200 to the third.
+        Recovering = "recovering",
     }
-
-    /// Parses a name.
-    pub fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|behaviour| behaviour.as_str() == name)
-    }
+    with all, parse;
 }
 
 /// The receivers for which the demo creates endpoints, with their first behaviours.

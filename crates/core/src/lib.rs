@@ -71,6 +71,7 @@ pub mod json;
 pub mod leases;
 pub mod memory_pressure;
 pub mod messaging;
+mod names;
 pub mod observe;
 pub mod parsing;
 pub mod process;

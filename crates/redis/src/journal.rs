@@ -47,7 +47,7 @@ impl JournalStore for RedisStore {
         let [state, identity] =
             array_of(self.timed(StoreOperation::JournalStatus, self.connections.send(&command)).await?)?;
         Ok(ArchiveLink {
-            state: LinkState::parse(&optional_string(state)?.unwrap_or_default()),
+            state: LinkState::parse(&optional_string(state)?.unwrap_or_default()).unwrap_or_default(),
             identity: number(identity)?,
         })
     }

@@ -8,6 +8,7 @@ use recadero_api::history::attempts::Filter;
 use recadero_api::history::events::has_changed_since;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::names;
 use recadero_core::store::records::Endpoint;
 
 use super::enable::may_enable;
@@ -21,30 +22,22 @@ use crate::texts::Text;
 /// The number of the latest attempts among which the test is looked for.
 const ATTEMPTS: usize = 10;
 
-/// The page that has the button.
-#[derive(Clone, Copy)]
-pub enum Place {
-    Overview,
-    Enable,
+names! {
+    /// The page that has the button.
+    #[derive(Clone, Copy)]
+    pub enum Place {
+        Overview = "overview",
+        Enable = "enable",
+    }
+    with parse;
 }
 
 impl Place {
-    pub fn parse(name: &str) -> Option<Self> {
-        [Self::Overview, Self::Enable].into_iter().find(|place| place.as_str() == name)
-    }
-
     /// Where the result appears, below the console's path.
     pub fn result_path(self, at: &EndpointPath) -> String {
         match self {
             Self::Overview => format!("{}#test", endpoint_path(at)),
             Self::Enable => format!("{}/enable#test", endpoint_path(at)),
-        }
-    }
-
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Overview => "overview",
-            Self::Enable => "enable",
         }
     }
 }

@@ -9,6 +9,7 @@ use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::names;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::store::records::{Consequence, Endpoint};
 
@@ -16,45 +17,34 @@ use crate::texts::{Text, Texts};
 use crate::widgets::result;
 use crate::widgets::timestamp::Timestamp;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum State {
-    /// There was no attempt in the time that the log covers.
-    New,
-    Healthy,
-    /// Nothing fails, but dropped events can still be recovered.
-    Dropped,
-    /// Nothing fails, but in the last 24 hours its conditions have excluded every event that they apply to.
-    Excluding,
-    /// Events wait because of an outage on the platform's side.
-    Postponed,
-    /// An event has failed and will be retried.
-    Retrying,
-    /// The endpoint is unavailable, or its last event was not delivered.
-    Failing,
-    DisabledAutomatically,
-    DisabledManually,
-    /// The URL has to be verified before any event is sent.
-    Unverified,
-    /// The plan does not include webhooks.
-    Paused,
+names! {
+    /// The names appear in URLs and classes. The filter offers the states in this order.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum State {
+        Healthy = "healthy",
+        /// Nothing fails, but dropped events can still be recovered.
+        Dropped = "dropped",
+        /// Nothing fails, but in the last 24 hours its conditions have excluded every event that they apply to.
+        Excluding = "excluding",
+        /// Events wait because of an outage on the platform's side.
+        Postponed = "postponed",
+        /// An event has failed and will be retried.
+        Retrying = "retrying",
+        /// The endpoint is unavailable, or its last event was not delivered.
+        Failing = "failing",
+        DisabledAutomatically = "disabled-automatically",
+        DisabledManually = "disabled-manually",
+        /// The URL has to be verified before any event is sent.
+        Unverified = "unverified",
+        /// The plan does not include webhooks.
+        Paused = "paused",
+        /// There was no attempt in the time that the log covers.
+        New = "new",
+    }
+    with all, parse;
 }
 
 impl State {
-    /// All states, in the order in which they can be selected.
-    pub const ALL: [Self; 11] = [
-        Self::Healthy,
-        Self::Dropped,
-        Self::Excluding,
-        Self::Postponed,
-        Self::Retrying,
-        Self::Failing,
-        Self::DisabledAutomatically,
-        Self::DisabledManually,
-        Self::Unverified,
-        Self::Paused,
-        Self::New,
-    ];
-
     /// The state of an endpoint.
     pub async fn find(service: &Service, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Self, Problem> {
         if service.is_postponed(endpoint) {
@@ -94,23 +84,6 @@ impl State {
                 Self::Retrying
             }
             (_, None, Some(_)) => Self::Failing,
-        }
-    }
-
-    /// The name in URLs and classes.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::New => "new",
-            Self::Healthy => "healthy",
-            Self::Dropped => "dropped",
-            Self::Excluding => "excluding",
-            Self::Postponed => "postponed",
-            Self::Retrying => "retrying",
-            Self::Failing => "failing",
-            Self::DisabledAutomatically => "disabled-automatically",
-            Self::DisabledManually => "disabled-manually",
-            Self::Unverified => "unverified",
-            Self::Paused => "paused",
         }
     }
 

@@ -7,49 +7,32 @@ use serde::{Deserialize, Serialize};
 
 use super::egress::Reach;
 use super::remark::Remark;
+use crate::names;
 use crate::settings::subscription::SkipReason;
 pub use crate::settings::success::SuccessRule;
 
-/// Why an attempt failed. Labels `recadero_delivery_attempts_total`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum FailureReason {
-    /// No status line arrived within the time limit.
-    Timeout,
-    /// The host name could not be resolved.
-    Dns,
-    /// No connection could be opened.
-    Connect,
-    /// The TLS handshake failed, or the certificate is invalid for the host.
-    Tls,
-    /// The response was not HTTP, or the connection was closed before the status line.
-    Protocol,
-    /// The HTTP status does not count as delivered.
-    Status,
-    /// The address is not allowed.
-    Blocked,
-    /// There was no access token for the receiver.
-    Auth,
-}
-
-impl FailureReason {
-    /// All values.
-    pub const ALL: [Self; 8] =
-        [Self::Timeout, Self::Dns, Self::Connect, Self::Tls, Self::Protocol, Self::Status, Self::Blocked, Self::Auth];
-
-    /// The name on the wire.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Timeout => "timeout",
-            Self::Dns => "dns",
-            Self::Connect => "connect",
-            Self::Tls => "tls",
-            Self::Protocol => "protocol",
-            Self::Status => "status",
-            Self::Blocked => "blocked",
-            Self::Auth => "auth",
-        }
+names! {
+    /// Why an attempt failed. Labels `recadero_delivery_attempts_total`.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+    pub enum FailureReason {
+        /// No status line arrived within the time limit.
+        Timeout = "timeout",
+        /// The host name could not be resolved.
+        Dns = "dns",
+        /// No connection could be opened.
+        Connect = "connect",
+        /// The TLS handshake failed, or the certificate is invalid for the host.
+        Tls = "tls",
+        /// The response was not HTTP, or the connection was closed before the status line.
+        Protocol = "protocol",
+        /// The HTTP status does not count as delivered.
+        Status = "status",
+        /// The address is not allowed.
+        Blocked = "blocked",
+        /// There was no access token for the receiver.
+        Auth = "auth",
     }
+    with serde, all;
 }
 
 impl fmt::Display for FailureReason {
@@ -206,55 +189,32 @@ impl FinishedAttempt {
     }
 }
 
-/// A resource of this process or machine that can run out, or a server of the operator that can be down. An attempt that
-/// lacks it does not count as failed, because the receiver is not at fault.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Shortage {
-    /// Permits for DNS lookups.
-    Lookups,
-    /// File descriptors of the process or the machine.
-    Descriptors,
-    /// Local ports for connections to the same address.
-    Ports,
-    /// Kernel memory for sockets.
-    Memory,
-    /// The egress proxy cannot be reached, or opens no tunnels.
-    Proxy,
-    /// The name servers answer no query, or do not resolve names that worked.
-    NameServers,
-    /// Hosts that worked accept no connection.
-    Connect,
-    /// TLS fails with hosts that worked.
-    Tls,
+names! {
+    /// A resource of this process or machine that can run out, or a server of the operator that can be down. An attempt that
+    /// lacks it does not count as failed, because the receiver is not at fault.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+    pub enum Shortage {
+        /// Permits for DNS lookups.
+        Lookups = "lookups",
+        /// File descriptors of the process or the machine.
+        Descriptors = "descriptors",
+        /// Local ports for connections to the same address.
+        Ports = "ports",
+        /// Kernel memory for sockets.
+        Memory = "memory",
+        /// The egress proxy cannot be reached, or opens no tunnels.
+        Proxy = "proxy",
+        /// The name servers answer no query, or do not resolve names that worked.
+        NameServers = "name_servers",
+        /// Hosts that worked accept no connection.
+        Connect = "connect",
+        /// TLS fails with hosts that worked.
+        Tls = "tls",
+    }
+    with all;
 }
 
 impl Shortage {
-    /// All values.
-    pub const ALL: [Self; 8] = [
-        Self::Lookups,
-        Self::Descriptors,
-        Self::Ports,
-        Self::Memory,
-        Self::Proxy,
-        Self::NameServers,
-        Self::Connect,
-        Self::Tls,
-    ];
-
-    /// The name on the wire.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Lookups => "lookups",
-            Self::Descriptors => "descriptors",
-            Self::Ports => "ports",
-            Self::Memory => "memory",
-            Self::Proxy => "proxy",
-            Self::NameServers => "name_servers",
-            Self::Connect => "connect",
-            Self::Tls => "tls",
-        }
-    }
-
     /// Whether a server or the network is down. Unlike a resource, it is not worth waiting for within an attempt.
     pub fn is_outage(self) -> bool {
         matches!(self, Self::Proxy | Self::NameServers | Self::Connect | Self::Tls)

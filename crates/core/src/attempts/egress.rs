@@ -45,6 +45,7 @@ pub mod witnesses;
 use std::time::Duration;
 
 use super::attempt::Shortage;
+use crate::names;
 
 /// For how long after probes have failed an attempt that begins is still excused. A network does not return for all
 /// hosts at once, and resolvers remember an error for some seconds.
@@ -59,33 +60,23 @@ const PASS_VALID_FOR: Duration = Duration::from_secs(5);
 const WARY_FOR: Duration = Duration::from_secs(5 * 60);
 const WARY_PROBES: usize = 3;
 
-/// A step of an attempt before its request is sent.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Stage {
-    /// Resolving the host name.
-    Lookup,
-    /// Opening a connection without a proxy.
-    Connect,
-    /// Opening a tunnel through the egress proxy.
-    Tunnel,
-    /// The TLS handshake.
-    Tls,
+names! {
+    /// A step of an attempt before its request is sent.
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+    pub enum Stage {
+        /// Resolving the host name.
+        Lookup = "lookup",
+        /// Opening a connection without a proxy.
+        Connect = "connect",
+        /// Opening a tunnel through the egress proxy.
+        Tunnel = "tunnel",
+        /// The TLS handshake.
+        Tls = "tls",
+    }
+    with all;
 }
 
 impl Stage {
-    /// All values.
-    pub const ALL: [Self; 4] = [Self::Lookup, Self::Connect, Self::Tunnel, Self::Tls];
-
-    /// The name on the wire.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Lookup => "lookup",
-            Self::Connect => "connect",
-            Self::Tunnel => "tunnel",
-            Self::Tls => "tls",
-        }
-    }
-
     /// Why attempts are postponed during an outage at this stage.
     pub fn shortage(self) -> Shortage {
         match self {

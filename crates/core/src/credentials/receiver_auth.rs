@@ -5,6 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::names;
+
 /// The longest user name, password, client id, client secret or scope, in characters.
 pub const CREDENTIAL_CHARS_MAX: usize = 500;
 
@@ -46,29 +48,20 @@ pub struct OAuth2Client {
     pub client_auth: ClientAuth,
 }
 
-/// Where a client puts its credentials in a token request (RFC 6749, section 2.3.1).
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum ClientAuth {
-    /// In the header `Authorization`.
-    #[default]
-    Basic,
-    /// In the body.
-    Post,
+names! {
+    /// Where a client puts its credentials in a token request (RFC 6749, section 2.3.1).
+    #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+    pub enum ClientAuth {
+        /// In the header `Authorization`.
+        #[default]
+        Basic = "basic",
+        /// In the body.
+        Post = "post",
+    }
+    with serde, all;
 }
 
 impl ClientAuth {
-    /// All values.
-    pub const ALL: [Self; 2] = [Self::Basic, Self::Post];
-
-    /// The name in the API.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Basic => "basic",
-            Self::Post => "post",
-        }
-    }
-
     /// Whether it is `basic`.
     pub fn is_default(&self) -> bool {
         *self == Self::default()

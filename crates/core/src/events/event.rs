@@ -30,6 +30,7 @@ use super::event_types::{EventTypes, UnknownEventTypes};
 use super::trace::Traceparent;
 use crate::ids::{ContactHash, EVENT_ID_RULE, EVENT_TYPE_RULE, EventId, EventType, WORKSPACE_RULE, WorkspaceId};
 use crate::json::{self, Document, ErrorKind, Field, JsonError};
+use crate::names;
 
 /// How much of a publisher's text an error quotes.
 const QUOTED_CHARS_MAX: usize = 48;
@@ -93,39 +94,41 @@ pub struct Rejection {
     pub detail: String,
 }
 
-/// The reasons for rejecting a message.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum RejectReason {
-    /// The body is larger than `RECADERO_MAX_EVENT_BYTES`.
-    TooLarge,
-    /// The body is not valid JSON or UTF-8, has a duplicate key, or is nested too deeply.
-    NotJson,
-    /// The body is valid JSON, but not an object.
-    NotAnObject,
-    /// There is no header `workspace_id`.
-    MissingWorkspaceId,
-    /// The header `workspace_id` is not a valid workspace id.
-    InvalidWorkspaceId,
-    /// There is neither a property `message_id` nor an `event_id` in the body.
-    MissingEventId,
-    /// The property `message_id` and the `event_id` in the body differ. Only earlier releases reject such messages.
-    EventIdMismatch,
-    /// The event id has invalid characters or an invalid length.
-    InvalidEventId,
-    /// The `event_type` in the body differs from the routing key.
-    EventTypeMismatch,
-    /// This installation does not accept the event type.
-    UnknownEventType,
-    /// The store keeps refusing the event while it accepts others. This is detected after validation.
-    StoreError,
-    /// The AMQP properties cannot be read: a header is nested too deeply, or they are too large or malformed.
-    InvalidProperties,
-    /// A message of a source has no text where its event type should be.
-    MissingEventType,
-    /// A message of a source has nothing where its payload should be.
-    MissingPayload,
-    /// An earlier event had the same id and other content, and `RECADERO_ID_CONFLICTS` is `reject`.
-    IdConflict,
+names! {
+    /// The reasons for rejecting a message.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+    pub enum RejectReason {
+        /// The body is larger than `RECADERO_MAX_EVENT_BYTES`.
+        TooLarge = "too_large",
+        /// The body is not valid JSON or UTF-8, has a duplicate key, or is nested too deeply.
+        NotJson = "not_json",
+        /// The body is valid JSON, but not an object.
+        NotAnObject = "not_an_object",
+        /// There is no header `workspace_id`.
+        MissingWorkspaceId = "missing_workspace_id",
+        /// The header `workspace_id` is not a valid workspace id.
+        InvalidWorkspaceId = "invalid_workspace_id",
+        /// There is neither a property `message_id` nor an `event_id` in the body.
+        MissingEventId = "missing_event_id",
+        /// The property `message_id` and the `event_id` in the body differ. Only earlier releases reject such messages.
+        EventIdMismatch = "event_id_mismatch",
+        /// The event id has invalid characters or an invalid length.
+        InvalidEventId = "invalid_event_id",
+        /// The `event_type` in the body differs from the routing key.
+        EventTypeMismatch = "event_type_mismatch",
+        /// This installation does not accept the event type.
+        UnknownEventType = "unknown_event_type",
+        /// The store keeps refusing the event while it accepts others. This is detected after validation.
+        StoreError = "store_error",
+        /// The AMQP properties cannot be read: a header is nested too deeply, or they are too large or malformed.
+        InvalidProperties = "invalid_properties",
+        /// A message of a source has no text where its event type should be.
+        MissingEventType = "missing_event_type",
+        /// A message of a source has nothing where its payload should be.
+        MissingPayload = "missing_payload",
+        /// An earlier event had the same id and other content, and `RECADERO_ID_CONFLICTS` is `reject`.
+        IdConflict = "id_conflict",
+    }
 }
 
 impl RejectReason {
@@ -147,27 +150,6 @@ impl RejectReason {
         Self::IdConflict,
         Self::StoreError,
     ];
-
-    /// The name on the wire.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::TooLarge => "too_large",
-            Self::NotJson => "not_json",
-            Self::NotAnObject => "not_an_object",
-            Self::MissingWorkspaceId => "missing_workspace_id",
-            Self::InvalidWorkspaceId => "invalid_workspace_id",
-            Self::MissingEventId => "missing_event_id",
-            Self::EventIdMismatch => "event_id_mismatch",
-            Self::InvalidEventId => "invalid_event_id",
-            Self::EventTypeMismatch => "event_type_mismatch",
-            Self::UnknownEventType => "unknown_event_type",
-            Self::StoreError => "store_error",
-            Self::InvalidProperties => "invalid_properties",
-            Self::MissingEventType => "missing_event_type",
-            Self::MissingPayload => "missing_payload",
-            Self::IdConflict => "id_conflict",
-        }
-    }
 
     /// Creates a rejection. Control characters in the detail are replaced with spaces.
     pub fn with_detail(self, detail: impl Into<String>) -> Rejection {

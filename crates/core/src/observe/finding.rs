@@ -2,29 +2,21 @@
 
 use serde::Serialize;
 
-/// How serious a finding is.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Severity {
-    /// As it should be.
-    Ok,
-    /// Not checked.
-    Skipped,
-    /// Works, but worse or less safely than it could.
-    Warning,
-    /// Does not work.
-    Problem,
-}
+use crate::names;
 
-impl Severity {
-    /// The name, as the output shows it.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Ok => "ok",
-            Self::Skipped => "skipped",
-            Self::Warning => "warning",
-            Self::Problem => "problem",
-        }
+names! {
+    /// How serious a finding is.
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+    #[serde(rename_all = "lowercase")]
+    pub enum Severity {
+        /// As it should be.
+        Ok = "ok",
+        /// Not checked.
+        Skipped = "skipped",
+        /// Works, but worse or less safely than it could.
+        Warning = "warning",
+        /// Does not work.
+        Problem = "problem",
     }
 }
 

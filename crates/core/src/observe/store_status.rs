@@ -4,6 +4,7 @@
 
 use super::telemetry::IntakeStop;
 use crate::ids::{EndpointId, Partition, WorkspaceId};
+use crate::names;
 
 /// Why an operation failed. The operation may still have taken effect, so repeat it.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -56,27 +57,19 @@ pub enum StorePart {
     Endpoint(WorkspaceId, EndpointId),
 }
 
-/// What an operator still has to do to finish an upgrade. Labels `recadero_store_migration_pending`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum MigrationStep {
-    /// The format is not the newest.
-    Migrate,
-    /// The keys of the previous format still take memory.
-    Clean,
+names! {
+    /// What an operator still has to do to finish an upgrade. Labels `recadero_store_migration_pending`.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum MigrationStep {
+        /// The format is not the newest.
+        Migrate = "migrate",
+        /// The keys of the previous format still take memory.
+        Clean = "clean",
+    }
+    with all;
 }
 
 impl MigrationStep {
-    /// All values.
-    pub const ALL: [Self; 2] = [Self::Migrate, Self::Clean];
-
-    /// The label.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Migrate => "migrate",
-            Self::Clean => "clean",
-        }
-    }
-
     /// What to do.
     pub fn advice(self) -> &'static str {
         match self {

@@ -16,136 +16,80 @@ use crate::attempts::endpoint_status::EndpointStatus;
 use crate::events::event::Event;
 use crate::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use crate::memory_pressure::report::Footprint;
+use crate::names;
 use crate::process::roles::Census;
 use crate::reporting::notice::{Channel, DisableReason, DropReason, EnableReason};
 use crate::settings::subscription::SkipReason;
 
-/// Why the intake of events is stopped. Labels `recadero_intake_stopped`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum IntakeStop {
-    /// Redis is out of memory.
-    StoreFull,
-    /// Redis cannot be reached.
-    StoreUnavailable,
-    /// Redis refuses the operation, and repeating it would not help.
-    StoreRefuses,
-    /// Events do not become as durable as `RECADERO_DURABILITY` requires.
-    Durability,
-    /// Redis has lost its data.
-    StoreLost,
-}
-
-impl IntakeStop {
-    /// All values.
-    pub const ALL: [Self; 5] =
-        [Self::StoreFull, Self::StoreUnavailable, Self::StoreRefuses, Self::Durability, Self::StoreLost];
-
-    /// The label.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::StoreFull => "store_full",
-            Self::StoreUnavailable => "store_unavailable",
-            Self::StoreRefuses => "store_refuses",
-            Self::Durability => "durability",
-            Self::StoreLost => "store_lost",
-        }
+names! {
+    /// Why the intake of events is stopped. Labels `recadero_intake_stopped`.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum IntakeStop {
+        /// Redis is out of memory.
+        StoreFull = "store_full",
+        /// Redis cannot be reached.
+        StoreUnavailable = "store_unavailable",
+        /// Redis refuses the operation, and repeating it would not help.
+        StoreRefuses = "store_refuses",
+        /// Events do not become as durable as `RECADERO_DURABILITY` requires.
+        Durability = "durability",
+        /// Redis has lost its data.
+        StoreLost = "store_lost",
     }
+    with all;
 }
 
-/// Why `RECADERO_DURABILITY=auto` does not wait for a replica. Labels `recadero_durability_degraded`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum DurabilityGap {
-    /// A replica that was connected confirms nothing.
-    ReplicaMissing,
-    /// The server has replicas, and refuses `WAIT`.
-    WaitRefused,
-}
-
-impl DurabilityGap {
-    /// All values.
-    pub const ALL: [Self; 2] = [Self::ReplicaMissing, Self::WaitRefused];
-
-    /// The label.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::ReplicaMissing => "replica_missing",
-            Self::WaitRefused => "wait_refused",
-        }
+names! {
+    /// Why `RECADERO_DURABILITY=auto` does not wait for a replica. Labels `recadero_durability_degraded`.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum DurabilityGap {
+        /// A replica that was connected confirms nothing.
+        ReplicaMissing = "replica_missing",
+        /// The server has replicas, and refuses `WAIT`.
+        WaitRefused = "wait_refused",
     }
+    with all;
 }
 
-/// The result of sending a notice once. Labels `recadero_notices_total`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum NoticeOutcome {
-    /// The notice was sent.
-    Sent,
-    /// The notice could not be sent and will be retried.
-    Failed,
-    /// The notice could not be sent and will not be retried.
-    GivenUp,
-}
-
-impl NoticeOutcome {
-    /// All values.
-    pub const ALL: [Self; 3] = [Self::Sent, Self::Failed, Self::GivenUp];
-
-    /// The label.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Sent => "sent",
-            Self::Failed => "failed",
-            Self::GivenUp => "given_up",
-        }
+names! {
+    /// The result of sending a notice once. Labels `recadero_notices_total`.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum NoticeOutcome {
+        /// The notice was sent.
+        Sent = "sent",
+        /// The notice could not be sent and will be retried.
+        Failed = "failed",
+        /// The notice could not be sent and will not be retried.
+        GivenUp = "given_up",
     }
+    with all;
 }
 
-/// The pool of an attempt's permit. Labels `recadero_deliveries_inflight`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
-pub enum InflightPool {
-    Healthy,
-    Suspect,
-    Slow,
-}
-
-impl InflightPool {
-    /// All values.
-    pub const ALL: [Self; 3] = [Self::Healthy, Self::Suspect, Self::Slow];
-
-    /// The label.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Healthy => "healthy",
-            Self::Suspect => "suspect",
-            Self::Slow => "slow",
-        }
+names! {
+    /// The pool of an attempt's permit. Labels `recadero_deliveries_inflight`.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    #[allow(missing_docs, reason = "the names say it")]
+    pub enum InflightPool {
+        Healthy = "healthy",
+        Suspect = "suspect",
+        Slow = "slow",
     }
+    with all;
 }
 
-/// A kind of work on the archive. Labels `recadero_archive_errors_total`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[non_exhaustive]
-pub enum ArchiveWork {
-    /// Storing new records.
-    Write,
-    /// Reading for a request or a replay.
-    Read,
-    /// Merging files, and removing what is erased or too old.
-    Clean,
-}
-
-impl ArchiveWork {
-    /// All values.
-    pub const ALL: &[Self] = &[Self::Write, Self::Read, Self::Clean];
-
-    /// The label.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Write => "write",
-            Self::Read => "read",
-            Self::Clean => "clean",
-        }
+names! {
+    /// A kind of work on the archive. Labels `recadero_archive_errors_total`.
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    #[non_exhaustive]
+    pub enum ArchiveWork {
+        /// Storing new records.
+        Write = "write",
+        /// Reading for a request or a replay.
+        Read = "read",
+        /// Merging files, and removing what is erased or too old.
+        Clean = "clean",
     }
+    with all_as_slice;
 }
 
 /// Something that happened, or the current value of a gauge.

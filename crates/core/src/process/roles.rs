@@ -1,28 +1,20 @@
 //! The roles of a process (`RECADERO_ROLES`), and how many processes of an installation perform each.
 
-/// A part of the service.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the fields of `Roles` describe them")]
-pub enum Role {
-    Router,
-    Deliverer,
-    Api,
-    Notifier,
-}
+use crate::names;
 
-impl Role {
-    /// All values.
-    pub const ALL: [Self; 4] = [Self::Router, Self::Deliverer, Self::Api, Self::Notifier];
-
-    /// The name in `RECADERO_ROLES`.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Router => "router",
-            Self::Deliverer => "deliverer",
-            Self::Api => "api",
-            Self::Notifier => "notifier",
-        }
+names! {
+    /// A part of the service.
+    ///
+    /// `RECADERO_ROLES` lists the names.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    #[allow(missing_docs, reason = "the fields of `Roles` describe them")]
+    pub enum Role {
+        Router = "router",
+        Deliverer = "deliverer",
+        Api = "api",
+        Notifier = "notifier",
     }
+    with all;
 }
 
 /// The roles of this process.

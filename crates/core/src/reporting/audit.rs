@@ -5,42 +5,12 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{EndpointId, EventId};
-
-/// Generates an enum whose values have a name on the wire, and the list of all values.
-macro_rules! names {
-    ($(#[$doc:meta])* $name:ident { $($(#[$value_doc:meta])* $value:ident = $text:literal,)+ }) => {
-        $(#[$doc])*
-        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-        pub enum $name {
-            $(
-                $(#[$value_doc])*
-                #[serde(rename = $text)]
-                $value,
-            )+
-        }
-
-        impl $name {
-            /// All values, in the order of the contract.
-            pub const ALL: &[Self] = &[$(Self::$value),+];
-
-            /// The name on the wire.
-            pub fn as_str(self) -> &'static str {
-                match self {
-                    $(Self::$value => $text,)+
-                }
-            }
-
-            /// Parses the name on the wire.
-            pub fn parse(name: &str) -> Option<Self> {
-                Self::ALL.iter().copied().find(|value| value.as_str() == name)
-            }
-        }
-    };
-}
+use crate::names;
 
 names! {
     /// What was done. On `recadero.outcomes` the routing key is `audit.` and this name.
-    AuditAction {
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    pub enum AuditAction {
         /// Someone signed in to the console.
         SignedIn = "signed_in",
         /// A workspace was created, or its settings were changed.
@@ -88,11 +58,13 @@ names! {
         /// A staff token was revoked.
         StaffTokenRevoked = "staff_token_revoked",
     }
+    with serde, all_as_slice, parse;
 }
 
 names! {
     /// Who or what did it.
-    ActorKind {
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    pub enum ActorKind {
         /// The holder of an admin token.
         Admin = "admin",
         /// The holder of a workspace token.
@@ -108,6 +80,7 @@ names! {
         /// The holder of a staff token.
         Staff = "staff",
     }
+    with serde, all_as_slice, parse;
 }
 
 /// Who or what did something.

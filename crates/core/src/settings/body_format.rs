@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use url::Url;
 
 use super::pace::Rate;
 use super::success::SuccessRule;
+use crate::names;
 
 /// The domains of Power Automate, which runs the workflows of Teams.
 const WORKFLOW_DOMAINS: &[&str] = &["api.powerplatform.com", "logic.azure.com"];
@@ -14,22 +14,21 @@ const WORKFLOW_DOMAINS: &[&str] = &["api.powerplatform.com", "logic.azure.com"];
 /// The period of Discord's limit on a channel.
 const DISCORD_PERIOD_SECONDS: u32 = 60;
 
-/// The setting `format`: the event itself, or a message for a chat service.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-#[allow(missing_docs, reason = "the names say it")]
-pub enum BodyFormat {
-    #[default]
-    Json,
-    Slack,
-    Teams,
-    Discord,
+names! {
+    /// The setting `format`: the event itself, or a message for a chat service.
+    #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+    #[allow(missing_docs, reason = "the names say it")]
+    pub enum BodyFormat {
+        #[default]
+        Json = "json",
+        Slack = "slack",
+        Teams = "teams",
+        Discord = "discord",
+    }
+    with serde, all, parse;
 }
 
 impl BodyFormat {
-    /// All values.
-    pub const ALL: [Self; 4] = [Self::Json, Self::Slack, Self::Teams, Self::Discord];
-
     /// The chat service that owns the host of a URL.
     pub fn of_host(url: &str) -> Option<Self> {
         let services: [(Self, &[&str]); 4] = [
@@ -39,21 +38,6 @@ impl BodyFormat {
             (Self::Discord, &["discord.com", "discordapp.com"]),
         ];
         services.into_iter().find(|(_, domains)| is_in_domains(url, domains)).map(|(format, _)| format)
-    }
-
-    /// The format with this name on the wire.
-    pub fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|format| format.as_str() == name)
-    }
-
-    /// The name on the wire.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Json => "json",
-            Self::Slack => "slack",
-            Self::Teams => "teams",
-            Self::Discord => "discord",
-        }
     }
 
     /// The name for people.

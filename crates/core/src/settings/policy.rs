@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use super::success::SuccessRule;
 use crate::credentials::custom_signature::CustomSignature;
+use crate::names;
 use crate::parsing::input::typed;
 use crate::parsing::text::check_name;
 
@@ -164,25 +163,17 @@ pub enum GoneRule {
     Fail,
 }
 
-/// What follows when the last attempt of an event has failed (`RECADERO_ON_EXHAUSTED`).
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum OnExhausted {
-    /// The event is dropped, and the next one is sent.
-    #[default]
-    Drop,
-    /// The event stays, and the endpoint is disabled.
-    Hold,
-}
-
-impl OnExhausted {
-    /// The name on the wire.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Drop => "drop",
-            Self::Hold => "hold",
-        }
+names! {
+    /// What follows when the last attempt of an event has failed (`RECADERO_ON_EXHAUSTED`).
+    #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+    pub enum OnExhausted {
+        /// The event is dropped, and the next one is sent.
+        #[default]
+        Drop = "drop",
+        /// The event stays, and the endpoint is disabled.
+        Hold = "hold",
     }
+    with serde;
 }
 
 /// The error quota.

@@ -13,34 +13,22 @@
 //! Rejected: removing waiting events when the subscriptions change. That would take time in proportion to the backlog,
 //! and could not be undone.
 
-use serde::{Deserialize, Serialize};
-
 use crate::ids::{EventType, ID_BYTES_MAX};
+use crate::names;
 
 /// Subscribes to all event types.
 pub const ALL_EVENTS: &str = "*";
 
-/// Why an event left its lane without an attempt. Labels `recadero_events_skipped_total`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum SkipReason {
-    /// The endpoint is no longer subscribed to the event's type.
-    Unsubscribed,
-    /// The data of the event's contact was erased, and with it the body.
-    Erased,
-}
-
-impl SkipReason {
-    /// All values.
-    pub const ALL: [Self; 2] = [Self::Unsubscribed, Self::Erased];
-
-    /// The name on the wire.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Unsubscribed => "unsubscribed",
-            Self::Erased => "erased",
-        }
+names! {
+    /// Why an event left its lane without an attempt. Labels `recadero_events_skipped_total`.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+    pub enum SkipReason {
+        /// The endpoint is no longer subscribed to the event's type.
+        Unsubscribed = "unsubscribed",
+        /// The data of the event's contact was erased, and with it the body.
+        Erased = "erased",
     }
+    with serde, all;
 }
 
 /// Validates a wildcard such as `order.*`, which stands for all types that begin with `order.`.

@@ -19,6 +19,7 @@ use crate::credentials::client_certificate::ClientCertificate;
 use crate::credentials::receiver_auth::ReceiverAuth;
 use crate::credentials::signing::{Secrets, SignedBy, SigningKey};
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, LaneId};
+use crate::names;
 use crate::reporting::notice::{DisableReason, DropReason};
 use crate::routing::conditions::Conditions;
 use crate::settings::body_format::BodyFormat;
@@ -452,33 +453,22 @@ impl Applied {
     }
 }
 
-/// What an attempt meant for its event, at that moment.
-#[doc(hidden)]
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Consequence {
-    /// Another attempt was planned.
-    Retry,
-    /// The event stayed in its lane, and the endpoint was disabled.
-    Held,
-    Dropped,
-    /// The attempt tested whether a disabled endpoint had recovered, and used none of the event's attempts.
-    AutomaticTry,
-}
-
-impl Consequence {
-    /// The name in the store and on the wire.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Retry => "retry",
-            Self::Held => "held",
-            Self::Dropped => "dropped",
-            Self::AutomaticTry => "automatic_try",
-        }
+names! {
+    /// What an attempt meant for its event, at that moment.
+    ///
+    /// The names are stored, and shown in the API.
+    #[doc(hidden)]
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum Consequence {
+        /// Another attempt was planned.
+        Retry = "retry",
+        /// The event stayed in its lane, and the endpoint was disabled.
+        Held = "held",
+        Dropped = "dropped",
+        /// The attempt tested whether a disabled endpoint had recovered, and used none of the event's attempts.
+        AutomaticTry = "automatic_try",
     }
-
-    pub fn parse(name: &str) -> Option<Self> {
-        [Self::Retry, Self::Held, Self::Dropped, Self::AutomaticTry].into_iter().find(|it| it.as_str() == name)
-    }
+    with parse;
 }
 
 /// The limits under which an attempt was made. The settings can change afterwards.

@@ -16,6 +16,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use recadero_core::names;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::roles::{Census, Roles};
 use recadero_core::store::format::MigrationStep;
@@ -53,35 +54,21 @@ pub(crate) struct StoredFormat {
     pub archive_since_ms: Option<u64>,
 }
 
-/// What became of the keys of format 1.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum OldKeysState {
-    /// There never were any, or they are still in use.
-    Untouched,
-    /// Those whose names the new format needs were renamed.
-    SetAside,
-    /// They were converted.
-    Converted,
-    /// Some of them were removed.
-    Removing,
-    Removed,
-}
-
-impl OldKeysState {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Untouched => "",
-            Self::SetAside => "set_aside",
-            Self::Converted => "converted",
-            Self::Removing => "removing",
-            Self::Removed => "removed",
-        }
+names! {
+    /// What became of the keys of format 1.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub(crate) enum OldKeysState {
+        /// There never were any, or they are still in use.
+        Untouched = "",
+        /// Those whose names the new format needs were renamed.
+        SetAside = "set_aside",
+        /// They were converted.
+        Converted = "converted",
+        /// Some of them were removed.
+        Removing = "removing",
+        Removed = "removed",
     }
-
-    fn parse(text: &str) -> Self {
-        let known = [Self::SetAside, Self::Converted, Self::Removing, Self::Removed];
-        known.into_iter().find(|state| state.as_str() == text).unwrap_or(Self::Untouched)
-    }
+    with parse;
 }
 
 impl StoredFormat {
@@ -120,7 +107,8 @@ impl StoredFormat {
         let [schema, partitions, raising_from, old_keys, archive_since_ms] = array_of(reply)?;
         let optional = |value: Value| (value != Value::Nil).then(|| number(value)).transpose();
         let Some(schema) = optional(schema)? else { return Ok(None) };
-        let old_keys = OldKeysState::parse(&optional_string(old_keys)?.unwrap_or_default());
+        let old_keys =
+            OldKeysState::parse(&optional_string(old_keys)?.unwrap_or_default()).unwrap_or(OldKeysState::Untouched);
         Ok(Some(Self {
             schema,
             partitions: optional(partitions)?,

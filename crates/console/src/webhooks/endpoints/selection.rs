@@ -123,7 +123,7 @@ impl Selection {
         let state = params.get("state");
         Self {
             text: params.get("query").unwrap_or_default().to_owned(),
-            state: State::ALL.into_iter().find(|known| Some(known.as_str()) == state),
+            state: state.and_then(State::parse),
             sort: Sort::of(params),
         }
     }

@@ -1,31 +1,23 @@
 //! A text with placeholders, such as `t={time},v1={signature}`. It can be filled in, and read back.
 
-/// What can stand in braces.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
-pub enum Placeholder {
-    Id,
-    Time,
-    Body,
-    Signature,
-    Url,
-    Type,
+use crate::names;
+
+names! {
+    /// What can stand in braces.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    #[allow(missing_docs, reason = "the names say it")]
+    pub enum Placeholder {
+        Id = "{id}",
+        Time = "{time}",
+        Body = "{body}",
+        Signature = "{signature}",
+        Url = "{url}",
+        Type = "{type}",
+    }
 }
 
 impl Placeholder {
     const ALL: [Self; 6] = [Self::Id, Self::Time, Self::Body, Self::Signature, Self::Url, Self::Type];
-
-    /// As it is written in a template.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Id => "{id}",
-            Self::Time => "{time}",
-            Self::Body => "{body}",
-            Self::Signature => "{signature}",
-            Self::Url => "{url}",
-            Self::Type => "{type}",
-        }
-    }
 }
 
 /// A parsed template.

@@ -25,6 +25,7 @@ use crate::events::message::{CONTACT_HEADER, Message, TRACEPARENT_HEADER};
 use crate::events::trace::Traceparent;
 use crate::ids::{ContactHash, EventId, EventType, WORKSPACE_RULE, WorkspaceId};
 use crate::json::{Field, Lookup, Pointer};
+use crate::names;
 use crate::sha256;
 
 /// The number of hexadecimal digits in an id that stands for several values.
@@ -43,13 +44,16 @@ pub struct Origins {
     pub payload: Pointer,
 }
 
-/// A ready mapping. None knows the workspace.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Format {
-    /// CloudEvents 1.0 with JSON data, in the structured or the binary mode.
-    CloudEvents,
-    /// The events of NestJS's client for RabbitMQ: `{pattern, data}`.
-    NestJs,
+names! {
+    /// A ready mapping. None knows the workspace.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum Format {
+        /// CloudEvents 1.0 with JSON data, in the structured or the binary mode.
+        CloudEvents = "cloudevents",
+        /// The events of NestJS's client for RabbitMQ: `{pattern, data}`.
+        NestJs = "nestjs",
+    }
+    with all;
 }
 
 /// [`Origins`] that are ready to be read.
@@ -74,17 +78,6 @@ pub struct Mapping {
 }
 
 impl Format {
-    /// All values.
-    pub const ALL: [Self; 2] = [Self::CloudEvents, Self::NestJs];
-
-    /// The name in the file.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::CloudEvents => "cloudevents",
-            Self::NestJs => "nestjs",
-        }
-    }
-
     /// Where this format has the parts of an event.
     pub fn origins(self, workspace: Origin) -> Origins {
         let body = |name| Origin::Body(Pointer::root().member(name));

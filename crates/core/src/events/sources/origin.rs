@@ -6,6 +6,7 @@ use std::fmt;
 use crate::events::event::Header;
 use crate::events::message::{FieldValue, Message};
 use crate::json::{Field, Lookup, Pointer, PointerId, Pointers};
+use crate::names;
 
 /// Where a value comes from.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -24,19 +25,22 @@ pub enum Origin {
     Value(String),
 }
 
-/// The AMQP properties that can say something about an event.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "AMQP defines them")]
-pub enum Property {
-    MessageId,
-    CorrelationId,
-    Type,
-    AppId,
-    UserId,
-    ReplyTo,
-    ClusterId,
-    ContentType,
-    Timestamp,
+names! {
+    /// The AMQP properties that can say something about an event.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    #[allow(missing_docs, reason = "AMQP defines them")]
+    pub enum Property {
+        MessageId = "message_id",
+        CorrelationId = "correlation_id",
+        Type = "type",
+        AppId = "app_id",
+        UserId = "user_id",
+        ReplyTo = "reply_to",
+        ClusterId = "cluster_id",
+        ContentType = "content_type",
+        Timestamp = "timestamp",
+    }
+    with all;
 }
 
 /// An origin that is ready to be read.
@@ -59,34 +63,6 @@ pub(super) enum Value<'a> {
 }
 
 impl Property {
-    /// All values.
-    pub const ALL: [Self; 9] = [
-        Self::MessageId,
-        Self::CorrelationId,
-        Self::Type,
-        Self::AppId,
-        Self::UserId,
-        Self::ReplyTo,
-        Self::ClusterId,
-        Self::ContentType,
-        Self::Timestamp,
-    ];
-
-    /// The name in AMQP and in the file.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::MessageId => "message_id",
-            Self::CorrelationId => "correlation_id",
-            Self::Type => "type",
-            Self::AppId => "app_id",
-            Self::UserId => "user_id",
-            Self::ReplyTo => "reply_to",
-            Self::ClusterId => "cluster_id",
-            Self::ContentType => "content_type",
-            Self::Timestamp => "timestamp",
-        }
-    }
-
     /// An empty property counts as absent, because some clients always set it.
     fn read(self, message: &Message) -> Option<Cow<'_, str>> {
         let properties = &message.properties;
