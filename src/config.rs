@@ -429,7 +429,6 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         menu_path: MenuPath::default(),
         mail_accent: None,
         mail_server: MailServer::Present,
-        is_for_chat: false,
         limits: Limits {
             endpoints: limits.max_endpoints,
             backlog_events: limits.backlog_max_events,

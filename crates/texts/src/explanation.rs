@@ -1,13 +1,14 @@
 //! Explains a failed attempt to the owner of the endpoint: what happened, the likely cause, and what to do.
 //!
 //! The API's log, the console and the e-mails all use this table, so a customer and the support that helps them read the
-//! same words. Explanations are not stored: they follow from the row and the policy.
+//! same words. Explanations are not stored: they follow from the row, the endpoint's format and the policy.
 
 pub mod sentences;
 
 use recadero_core::attempts::attempt::{FailureReason, Outcome, SuccessRule};
 use recadero_core::attempts::remark::{CertificateFault, Remark};
 use recadero_core::failures::FailureCause;
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::AttemptRow;
 
@@ -32,15 +33,15 @@ impl Explanation {
     }
 
     /// Explains a row of the log, whose first remark tells the problems of certificates apart. `None` if it has not failed.
-    pub fn of_row(locale: Locale, row: &AttemptRow, policy: &Policy) -> Option<Self> {
+    pub fn of_row(locale: Locale, row: &AttemptRow, format: BodyFormat, policy: &Policy) -> Option<Self> {
         let Outcome::Failed(reason) = row.outcome else { return None };
         let policy = &Policy { timeout: row.timeout().unwrap_or(policy.timeout), ..policy.clone() };
         let cause = FailureCause { reason, status: row.status };
         let texts = &Texts::of(locale).explanations;
         let entry = match (reason, row.status) {
             (FailureReason::Status, Some(400 | 422 | 500)) if row.batch.is_some() => texts.batch_content,
-            (FailureReason::Status, Some(404 | 410)) if policy.is_for_chat => texts.channel_gone,
-            (FailureReason::Status, Some(429)) if policy.is_for_chat => texts.channel_busy,
+            (FailureReason::Status, Some(404 | 410)) if format.is_chat() => texts.channel_gone,
+            (FailureReason::Status, Some(429)) if format.is_chat() => texts.channel_busy,
             (FailureReason::Status, Some(403)) if row.is_split() => texts.batch_forbidden,
             (FailureReason::Status, Some(413)) if row.is_split() => texts.batch_too_large,
             (FailureReason::Timeout, _) if row.is_split() => texts.batch_timeout,

@@ -6,6 +6,7 @@ use recadero_api::history::attempts::AttemptView;
 use recadero_archive::{Error, Exported, Selection};
 use recadero_core::clock::{Clock, millis, rfc3339};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 
@@ -134,7 +135,8 @@ fn write_record(output: &mut impl Write, record: Exported<'_>, policy: &Policy, 
         Exported::Attempt { workspace, endpoint, attempt } => {
             totals.attempts += 1;
             let mut line = json!({"kind": "attempt", "workspace": workspace, "endpoint": endpoint});
-            if let (Value::Object(line), Value::Object(fields)) = (&mut line, json!(AttemptView::new(attempt, policy)))
+            if let (Value::Object(line), Value::Object(fields)) =
+                (&mut line, json!(AttemptView::new(attempt, BodyFormat::Json, policy)))
             {
                 // It depends on settings that the command does not know.
                 line.extend(fields.into_iter().filter(|(name, _)| name != "explanation"));

@@ -245,7 +245,7 @@ impl EndpointView {
                 oldest_at: endpoint.dropped.oldest_ms.map(rfc3339),
                 expires_at: endpoint.dropped.expires_ms.map(rfc3339),
             },
-            last_attempt: endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, &policy)),
+            last_attempt: endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, format, &policy)),
             created_at: rfc3339(created_ms),
             updated_at: rfc3339(updated_ms),
             secret_overlap_until: overlap_until_ms.map(rfc3339),

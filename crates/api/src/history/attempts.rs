@@ -11,6 +11,7 @@ use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::failures::recent_failures;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::journal::Gap;
@@ -112,11 +113,11 @@ pub struct ExplanationView {
 }
 
 impl AttemptView {
-    /// Shows a row of the log. Its explanation depends on the success rule and the time limit of the policy.
-    pub fn new(attempt: Attempt, policy: &Policy) -> Self {
+    /// Shows a row of the log. Its explanation depends on the endpoint's format, success rule and time limit.
+    pub fn new(attempt: Attempt, format: BodyFormat, policy: &Policy) -> Self {
         let consequence = attempt.consequence().filter(|it| *it != Consequence::Retry).map(Consequence::as_str);
         let (test, row) = (attempt.is_test(), attempt.row);
-        let explanation = Explanation::of_row(Locale::En, &row, policy);
+        let explanation = Explanation::of_row(Locale::En, &row, format, policy);
         Self {
             test,
             consequence,
@@ -285,7 +286,7 @@ pub async fn list(
     let policy = endpoint.config.policy_under(&service.policy);
     let (reach, archive) = history.reach(&endpoint).await?;
     Ok(Json(AttemptPage {
-        data: part.rows.into_iter().map(|row| AttemptView::new(row, &policy)).collect(),
+        data: part.rows.into_iter().map(|row| AttemptView::new(row, endpoint.config.format, &policy)).collect(),
         next_cursor: part.next.map(|number| encode_cursor(&number.to_string())),
         reach: ReachView::new(reach, archive),
         incomplete: part.missing.is_incomplete(),

@@ -214,7 +214,7 @@ impl Service {
             payload: event.filter(|_| may_read).and_then(|event| serde_json::from_slice(&event.body).ok()),
             queue: place.map(QueuePlaceView::from),
             headers,
-            attempts: attempts.into_iter().map(|attempt| AttemptView::new(attempt, &policy)).collect(),
+            attempts: attempts.into_iter().map(|attempt| AttemptView::new(attempt, config.format, &policy)).collect(),
         })
     }
 

@@ -244,8 +244,12 @@ impl Failure {
         let last = endpoint.last_attempt.as_ref()?;
         let (row, has_response) = (&last.row, last.row.status.is_some());
         let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.remarks, &row.detail) };
-        let mut explanation =
-            Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&service.policy))?;
+        let mut explanation = Explanation::of_row(
+            page.context.locale,
+            row,
+            endpoint.config.format,
+            &endpoint.config.policy_under(&service.policy),
+        )?;
         if row.status == Some(400) && format_to_offer(&endpoint.config).is_some() {
             page.texts.chat.refuses_json.clone_into(&mut explanation.cause);
             page.texts.chat.change_format.clone_into(&mut explanation.action);

@@ -68,9 +68,6 @@ pub struct Policy {
     /// Whether e-mails are sent, as far as this process knows.
     #[doc(hidden)]
     pub mail_server: MailServer,
-    /// Whether this is the policy of one endpoint with a chat format, whose failures have their own explanations.
-    #[doc(hidden)]
-    pub is_for_chat: bool,
 }
 
 /// Whether the installation has a mail server.
@@ -290,7 +287,6 @@ impl Default for Policy {
             menu_path: MenuPath::default(),
             mail_accent: None,
             mail_server: MailServer::Present,
-            is_for_chat: false,
         }
     }
 }

@@ -226,11 +226,10 @@ impl Config {
     pub fn policy_under<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
         let success = self.success_under(policy);
         let timeout = self.timeout_under(policy);
-        let is_for_chat = self.format.is_chat();
-        if success == policy.success && timeout == policy.timeout && !is_for_chat {
+        if success == policy.success && timeout == policy.timeout {
             return Cow::Borrowed(policy);
         }
-        Cow::Owned(Policy { success, timeout, is_for_chat, ..policy.clone() })
+        Cow::Owned(Policy { success, timeout, ..policy.clone() })
     }
 
     /// The time limit that is in force: the endpoint's own up to the operator's maximum, or else the operator's.

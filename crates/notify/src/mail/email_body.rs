@@ -11,6 +11,7 @@ use recadero_core::failures::FailureCause;
 use recadero_core::parsing::masking::{mask_response, mask_urls, masked_url};
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_core::reporting::notice::Notice;
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_texts::Explanation;
@@ -144,7 +145,9 @@ impl View {
         let needs_repair =
             occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
         let last = facts.last.as_ref();
-        let explanation = last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, policy));
+        let format = endpoint.map_or(BodyFormat::Json, |endpoint| endpoint.config.format);
+        let explanation =
+            last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, format, policy));
         let advice =
             endpoint.map(|endpoint| advice(texts, occasion, facts, endpoint, explanation.as_ref(), lost).join(" "));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
@@ -245,12 +248,13 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
 /// The paragraphs in front of the endpoint's URL.
 fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> Vec<&'static str> {
     let is_shared = policy.quota.scope == QuotaScope::Workspace;
+    let is_chat = facts.endpoint.as_ref().is_some_and(|endpoint| endpoint.config.format.is_chat());
     let has_certificate = facts.endpoint.as_ref().is_some_and(|endpoint| endpoint.config.client_certificate.is_some());
     let mut paragraphs = match occasion {
         Occasion::Quota if is_shared => vec![texts.shared_quota],
         Occasion::QuotaWarning if facts.quota_used.is_some() => vec![texts.shared_quota_warning, texts.most_failures],
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
-        Occasion::Gone if policy.is_for_chat => vec![texts.channel_gone],
+        Occasion::Gone if is_chat => vec![texts.channel_gone],
         Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
         Occasion::Expiring | Occasion::Behind | Occasion::Filling => {
             vec![(texts.opening)(occasion), (texts.after_deletion)(facts.archived_for(policy).is_some())]

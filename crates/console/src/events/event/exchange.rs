@@ -112,7 +112,12 @@ impl AttemptDetails {
         Self {
             summary,
             is_open,
-            explanation: Explanation::of_row(page.context.locale, &row, &endpoint.config.policy_under(&service.policy)),
+            explanation: Explanation::of_row(
+                page.context.locale,
+                &row,
+                endpoint.config.format,
+                &endpoint.config.policy_under(&service.policy),
+            ),
             accept: AcceptStatus::offer(service, page, endpoint_path, &endpoint.config, &row),
             error: body::format_text(&(texts.remarks)(&row.remarks, &row.detail)).text,
             curl: sent_body.map(|body| curl(&url, &headers, &body)),
