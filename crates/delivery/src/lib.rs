@@ -86,9 +86,8 @@ impl Deliverer {
         let histories = commits.histories();
         components.sender =
             egress::judged(components.sender, components.store.clone(), components.clock.clone(), &options.policy);
-        let endpoints = PreparedEndpoints::new(components.sender.clone())
-            .with_policy(&options.policy)
-            .with_event_types(event_types);
+        let endpoints =
+            PreparedEndpoints::with_event_types(components.sender.clone(), event_types).with_policy(&options.policy);
         let (scheduler, waker) = Scheduler::new(&options, components.clone(), commits, endpoints, members.clone());
         Self { options, components, members, scheduler, waker, histories }
     }

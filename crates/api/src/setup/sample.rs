@@ -129,9 +129,8 @@ impl Service {
 
     /// Sends a request outside the lanes. The endpoint is prepared for that request only.
     pub(crate) fn unprepared_endpoints(&self) -> PreparedEndpoints {
-        PreparedEndpoints::new(self.sender.clone())
+        PreparedEndpoints::with_event_types(self.sender.clone(), Arc::new(self.event_types.clone()))
             .with_policy(&self.policy)
-            .with_event_types(Arc::new(self.event_types.clone()))
     }
 
     /// Returns the number of the row, if the log has it. The event was sent, so its result is shown even if the store fails.

@@ -68,14 +68,14 @@ struct PreparedEndpoint {
 impl PreparedEndpoints {
     /// Starts with no endpoints. Requests go through `sender`.
     pub fn new(sender: Arc<dyn Sender>) -> Self {
+        Self::with_event_types(sender, Arc::new(EventTypes::new([])))
+    }
+
+    /// The same with the catalogue that has the messages for chat channels.
+    #[doc(hidden)]
+    pub fn with_event_types(sender: Arc<dyn Sender>, event_types: Arc<EventTypes>) -> Self {
         let endpoints = Endpoints { plain: LruCache::sparse(ENDPOINTS_MAX), stateful: LruCache::sparse(ENDPOINTS_MAX) };
-        Self {
-            endpoints: Arc::new(Mutex::new(endpoints)),
-            sender,
-            signature: None,
-            policy: None,
-            event_types: Arc::new(EventTypes::new([])),
-        }
+        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender, signature: None, policy: None, event_types }
     }
 
     /// Adds a custom signature to all requests.
@@ -88,13 +88,6 @@ impl PreparedEndpoints {
     #[must_use]
     pub fn with_policy(self, policy: &Policy) -> Self {
         Self { signature: policy.signature.clone(), policy: Some(Arc::new(policy.clone())), ..self }
-    }
-
-    /// Sets the catalogue that has the messages for chat channels.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_event_types(self, event_types: Arc<EventTypes>) -> Self {
-        Self { event_types, ..self }
     }
 
     /// The configuration from which an endpoint was prepared. `None` if the endpoint is not prepared.
