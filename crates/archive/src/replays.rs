@@ -96,7 +96,7 @@ impl Archive {
             while !running.is_empty() && Instant::now() < search_at {
                 let mut steps = Vec::new();
                 for target in &running {
-                    steps.push(self.try_step(owner, &target.0, &target.1, last_steps.get(target).copied()));
+                    steps.push(self.try_step(owner, target, last_steps.get(target).copied()));
                 }
                 let steps: Vec<_> = stream::iter(steps).buffered(STEPS_AT_ONCE).collect().await;
                 last_steps = running.iter().cloned().zip(steps.iter().copied()).collect();
@@ -124,27 +124,16 @@ impl Archive {
         }
     }
 
-    async fn try_step(
-        &self,
-        owner: &dyn Owner,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        last: Option<Step>,
-    ) -> Step {
-        let step = tokio::time::timeout(STEP_TIME_MAX, self.step(owner, workspace, endpoint, last)).await;
+    async fn try_step(&self, owner: &dyn Owner, target: &(WorkspaceId, EndpointId), last: Option<Step>) -> Step {
+        let step = tokio::time::timeout(STEP_TIME_MAX, self.step(owner, target, last)).await;
         step.unwrap_or(Err(Error::TimedOut)).unwrap_or_else(|error| {
             self.report(ArchiveWork::Read, &error);
             Step::Idle
         })
     }
 
-    async fn step(
-        &self,
-        owner: &dyn Owner,
-        workspace: &WorkspaceId,
-        id: &EndpointId,
-        last: Option<Step>,
-    ) -> Result<Step> {
+    async fn step(&self, owner: &dyn Owner, target: &(WorkspaceId, EndpointId), last: Option<Step>) -> Result<Step> {
+        let (workspace, id) = target;
         let store = &self.parts.store;
         let Some(replay) = store.replay(workspace, id).await? else { return Ok(Step::Idle) };
         if replay.state != ReplayState::Running || !replay.filter.archive {

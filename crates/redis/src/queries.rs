@@ -186,7 +186,7 @@ impl QueryStore for RedisStore {
 
     async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
         let mut command = redis::cmd("HGET");
-        command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"))).arg("loss");
+        command.arg(self.endpoint_key(workspace, endpoint)).arg("loss");
         let record = match self.timed(StoreOperation::Endpoint, self.connections.send(&command)).await? {
             redis::Value::Nil => return Ok(None),
             stored => bytes(stored)?,

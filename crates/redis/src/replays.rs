@@ -119,7 +119,7 @@ impl RedisStore {
 
     async fn stored_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<String>> {
         let mut command = redis::cmd("HGET");
-        command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"))).arg("replay");
+        command.arg(self.endpoint_key(workspace, endpoint)).arg("replay");
         optional_string(self.timed(StoreOperation::Replay, self.connections.send(&command)).await?)
     }
 }

@@ -98,7 +98,7 @@ impl RedisStore {
         epoch: u64,
     ) -> Result<Option<Discard>> {
         let mut command = redis::cmd("HMGET");
-        command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}")));
+        command.arg(self.endpoint_key(workspace, endpoint));
         command.arg(&["discard_until", "discard_epoch", "discard_enables"]);
         let [until, began_in, enables] =
             array_of(self.timed(StoreOperation::Endpoint, self.connections.send(&command)).await?)?;

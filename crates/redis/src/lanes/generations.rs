@@ -115,10 +115,15 @@ impl RedisStore {
     pub(crate) async fn generations_at(&self, endpoints: &[(&WorkspaceId, &EndpointId)]) -> Result<Vec<Generations>> {
         let mut commands = Pipeline::with_capacity(endpoints.len());
         for (workspace, endpoint) in endpoints {
-            let key = self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"));
+            let key = self.endpoint_key(workspace, endpoint);
             commands.cmd("HMGET").arg(key).arg("record").arg("generations").arg("ended_generations");
         }
         self.connections.send_all(&commands).await?.into_iter().map(Generations::decode).collect()
+    }
+
+    /// The key of an endpoint's hash.
+    pub(crate) fn endpoint_key(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> String {
+        self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"))
     }
 
     /// A call of a script for an endpoint without its lanes.

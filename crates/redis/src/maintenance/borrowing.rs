@@ -55,7 +55,7 @@ impl RedisStore {
 
     pub(super) async fn has_loan(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
         let mut command = redis::cmd("HEXISTS");
-        command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"))).arg("borrows");
+        command.arg(self.endpoint_key(workspace, endpoint)).arg("borrows");
         Ok(number(self.connections.send(&command).await?)? > 0)
     }
 
