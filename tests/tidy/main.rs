@@ -16,6 +16,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod folders;
 mod rooms;
 mod stores;
 
