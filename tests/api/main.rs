@@ -1,4 +1,7 @@
 //! Tests of the API and the console over HTTP, on both stores.
+//!
+//! `pages` has what the console shows, and `console` how people get into it. The other folders follow the subjects of the
+//! manual.
 
 #![allow(clippy::unwrap_used)]
 

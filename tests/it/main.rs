@@ -2,7 +2,8 @@
 //!
 //! - `rig` starts servers and processes, `service` a complete service.
 //! - `in_process_service` runs the service inside the test process, on virtual time.
-//! - Each of the other modules tests one subject.
+//! - `store` tests both stores through their traits, and `faults` crashes processes and servers.
+//! - The other folders follow the subjects of the manual.
 
 // Tests may read the clock and may panic. The rig also has helpers that no test uses at the moment.
 #![allow(clippy::disallowed_methods, clippy::unwrap_used, dead_code)]

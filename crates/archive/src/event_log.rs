@@ -1,6 +1,6 @@
 //! The log of a workspace's events: pages in both directions, and single events.
 //!
-//! A cursor has the position of a record, which is the same in the journal, in every file and to every process. A follower
+//! A cursor has the position of a record, which is the same in the journal, in every file and to every process. A reader
 //! thus needs no state here. While all that it lacks is in the journal, the storage is not asked.
 //!
 //! The log is a view of the archive's files. Events and their recipients are sorted by position, and their states by
@@ -102,7 +102,7 @@ async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
     let period = query.period();
     let mut end = end_of_log(&view);
     let mut end_ms = view.tail.until_ms;
-    // Another process probably has the newest files, so the follower waits in front of them.
+    // Another process probably has the newest files, so the reader waits in front of them.
     let missing_end = view.coverage.missing_end.as_ref();
     let awaited = missing_end.filter(|hole| {
         let since_ms = if view.hidden_until_ms >= hole.period.since_ms { 0 } else { hole.period.since_ms };

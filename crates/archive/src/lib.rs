@@ -76,7 +76,7 @@ use self::tail::Tails;
 const READS_MAX: usize = 8;
 const READS_PER_WORKSPACE_MAX: usize = 2;
 
-/// The same for the followers of event logs, which leave those permits to people.
+/// The same for the readers of event logs, which leave those permits to people.
 const FOLLOWS_MAX: usize = 16;
 const FOLLOWS_PER_WORKSPACE_MAX: usize = 2;
 

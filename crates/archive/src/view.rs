@@ -141,7 +141,7 @@ impl Archive {
     pub(crate) async fn view_of_tail<'a>(&'a self, workspace: &'a WorkspaceId) -> Result<Option<View<'a>>> {
         let began_at = Instant::now();
         let partition = Partition::of(workspace, self.parts.partitions);
-        // Followers ask every second, so these share a round trip. The status comes later, to have every gap before the tail.
+        // Log readers ask every second, so these share a round trip. The status comes later, to have every gap before the tail.
         let (erasures, settings, tail) = join3(
             self.journal()?.waiting_erasures(workspace),
             self.parts.store.workspace(workspace),

@@ -5,22 +5,20 @@
 //!
 //! # Terms
 //!
-//! `docs/concepts.md` has the terms that users meet. The code has other words for some of them:
+//! `docs/concepts.md` has the terms that users meet, and the code uses them too. A few names differ, because programs
+//! depend on them:
 //!
-//! | in the code | in the manual | example |
-//! |---|---|---|
-//! | head | the first event of a lane | |
-//! | control | probe | `RECADERO_EGRESS_CONTROLS` |
-//! | witness | a host that is probed, or the lane that makes a trial | the log's field `witnesses` |
-//! | setback | lost writes | `RecaderoStoreSetBack` |
-//! | passed over | skipped, of damaged or unreachable data | `recadero_store_passed_over_total` |
-//! | gives way | is evicted | |
-//! | follower | a log reader, or a batch member behind the head | `recadero bench --followers` |
-//! | usual case | fast path | |
-//! | held, of a lane | stopped | |
+//! | in the manual | name |
+//! |---|---|
+//! | probe | `RECADERO_EGRESS_CONTROLS` |
+//! | lost writes | `RecaderoStoreSetBack`, `recadero_store_setbacks_total` |
+//! | skipped, of damaged or unreachable data | `recadero_store_passed_over_total` |
+//! | log reader | `recadero bench --followers` |
 //!
-//! These terms matter mostly in the code:
+//! A word that only one module needs is explained where that module begins. These terms are used throughout the code:
 //!
+//! - **head**: the first event of a lane. In a batch, the events behind it are its **followers**.
+//! - **fast path**: the short way through an append, claim or commit, for a healthy lane that nothing restricts
 //! - **routing**: a workspace's versioned table of which event types go to which lanes
 //! - **append**: the operation that adds events to their lanes. The events of one append are also called a batch. An
 //!   event with too many lanes for one append is added in **parts**.
@@ -57,7 +55,7 @@
 //! | ready | its head can be attempted |
 //! | leased | an attempt is in progress |
 //! | waiting | it waits for a retry, the rate or a trial |
-//! | stopped | its endpoint is disabled or paused, or another lane is the prober |
+//! | held | it is stopped: its endpoint is disabled or paused, or another lane is the prober |
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

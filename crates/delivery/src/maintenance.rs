@@ -1,5 +1,8 @@
 //! Maintenance of the partitions that this process owns, and the gauges for them.
 //!
+//! A *visit* maintains one endpoint: it deletes what has expired, and applies the limits. A *pass* is a series of visits
+//! through one partition. Passes advance in short *rounds*, with a pause between them.
+//!
 //! - **What is due** is done in a pass through each partition every ten seconds. That pass also yields the gauges of the
 //!   oldest events. The other gauges come from counters that are read in every round.
 //! - **The sweep** visits all endpoints, at a fixed rate: a few in every round, a hundred thousand within an hour. It repairs

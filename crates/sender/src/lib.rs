@@ -3,6 +3,9 @@
 //! An attempt's time limit covers everything from the first DNS packet to the status line. The response body is then
 //! read for the log, up to a maximum size and within the same time limit. The body never changes the outcome.
 //!
+//! `resolve` finds the addresses of a host, `connecting` opens a connection, `responses` reads from it, and
+//! `kept_connections` decides whether it is used again.
+//!
 //! # Repeated requests
 //!
 //! A request is sent a second time only if its reused connection ended before a response began (`repeat.rs`).

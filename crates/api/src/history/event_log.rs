@@ -24,7 +24,7 @@ use crate::request::page::{PageParams, Params, TimeSpanParams, encode_cursor};
 use crate::request::path::{WorkspaceEventPath, WorkspacePath};
 use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
 
-/// How often the followers of a workspace can ask for a page.
+/// How often the log readers of a workspace can ask for a page.
 const FOLLOWING: Rate = Rate { per_second: 20, burst: 100 };
 
 /// How many pages of a workspace's payloads can be searched. The burst covers a million events.

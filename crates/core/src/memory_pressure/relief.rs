@@ -1,5 +1,8 @@
 //! How much a node has to give up, and who loses it.
 //!
+//! The *relief* of a node is the number of bytes that it has to free, of each kind: the history of deliveries, the
+//! history of failures, and events.
+//!
 //! To choose who loses data, deliverers must know who has most. Exact counters would add work to every append and
 //! commit, so deliverers share estimates, which lag behind. An eviction cannot be undone, so two checks in a row must
 //! call for it. Both must use estimates that were made after memory became short.

@@ -47,7 +47,7 @@ pub struct LogCursor {
     pub position: u64,
     /// The time up to which gaps were reported, in Unix milliseconds.
     pub at_ms: u64,
-    /// Whether its follower has once reached the end of the log.
+    /// Whether its reader has once reached the end of the log.
     pub has_caught_up: bool,
 }
 

@@ -7,8 +7,9 @@
 //!
 //! Data that never had a workspace is not worth a mark, and yields to any other.
 //!
-//! *Lost writes* are less than lost data: a failover or a crash has undone the last writes. Work goes on, but if those writes
-//! have given out [numbers](Appends), the partition's sequence numbers jump first.
+//! *Lost writes* are a milder case: a failover or a crash has undone only the last writes. Work goes on. If those writes
+//! have given out [numbers](Appends), the partition's sequence numbers first *jump*: they continue far ahead, so that no
+//! receiver sees one number for two events.
 //!
 //! The first jump adds many billions. Each later one adds up to 10,000 for every second since the previous jump.
 //!
@@ -24,7 +25,8 @@
 /// How many seconds of writes a server may lack after a restart. A power failure costs it about one.
 pub const LOST_WRITES_MAX_S: u64 = 5;
 
-/// Lost writes of so many seconds are reported even if they include no append. One second can be a single late write of the age.
+/// Lost writes of so many seconds are reported even if they include no append. A difference of one second can
+/// come from a single late write of the age.
 pub const LOST_WRITES_REPORTED_S: u64 = 2;
 
 /// The identity of data that a process has never seen, and that no partition has.

@@ -1,5 +1,8 @@
 //! Keeps sequence numbers unique when a failover or a crash has undone appends.
 //!
+//! Receivers may have seen the numbers of the lost appends, and Redis cannot say which those were. So the numbers
+//! *jump*: each endpoint continues far beyond any number that it can have used. `jump_target.lua` says where.
+//!
 //! A script that numbers events gets what this process has seen of the partition, and refuses if an append is missing. The
 //! next check of the identities then begins a jump: the partition accepts no events until the numbers of all its endpoints
 //! have jumped. Any process ends a jump that it finds.

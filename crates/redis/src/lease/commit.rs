@@ -1,6 +1,6 @@
 //! Records the outcomes of attempts, and reads the next events of their lanes.
 //!
-//! Deliveries go to the script `commit_deliveries`, which is short and is the fast path. Batches and other outcomes go
+//! Deliveries go to the script `commit_deliveries`, which is the fast path. Batches and other outcomes go
 //! to `commit` or `commit_failures` at the same time, and so do afterwards the deliveries that it leaves out. If a step fails,
 //! the caller repeats the whole group. What was committed before then has the same result again.
 

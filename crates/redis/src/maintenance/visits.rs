@@ -1,4 +1,7 @@
 //! Visits endpoints of one partition with the script `maintain`, in calls of limited size.
+//!
+//! A *visit* is the maintenance of one endpoint: it deletes what has expired, applies the limits, repairs lanes, and plans
+//! the next visit. `visits.lua` keeps the schedule, and `passes` chooses the endpoints.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

@@ -1,5 +1,8 @@
 //! Which replicas of one primary a write has to wait for. These rules are pure, and take the time as an argument.
 //!
+//! The *witnesses* of a primary are the servers that know whether it still is one: its Sentinels, or other nodes of its
+//! Cluster.
+//!
 //! Every replica is *awaited* from the moment at which it connects. One that has been gone or behind for [`GRACE`] is
 //! *overdue*. The primary cannot tell a dead replica from one that was promoted, so the caller asks witnesses before it
 //! gives up an overdue replica. A replica that catches up or connects again is awaited again.

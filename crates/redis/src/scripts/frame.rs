@@ -1,4 +1,4 @@
-//! The partitions, workspaces, endpoints and lanes that a script works on.
+//! The *frame* of a call: the partitions, workspaces, endpoints and lanes that its script works on.
 //!
 //! `scripts/frame.lua` loads them. Redis needs all keys of a script to be named by the caller.
 

@@ -1,5 +1,7 @@
 //! The hosts that probes go to, and the verdict that follows from their results.
 //!
+//! A *witness* is such a host: whether a probe reaches it is evidence about our own network.
+//!
 //! A probe that passes always counts. What a failed one shows depends on the host's past, which gives it a vote: an
 //! abandoned receiver fails even if our network works.
 

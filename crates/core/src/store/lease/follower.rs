@@ -1,4 +1,4 @@
-//! The events that a lease covers in addition to the head of its lane.
+//! *Followers*: the members of a batch behind the head of its lane. The lease of the head covers them too.
 
 use std::sync::Arc;
 
