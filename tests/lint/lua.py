@@ -46,7 +46,7 @@ def generated_names():
 
 
 def names_of_record(record):
-    """The names that `schema::lua_definition` defines."""
+    """The names that `schema::lua_definition` or `schema::lua_codes` defines."""
     enum = re.search(rf'enum \w+ as "{record}" {{(.*?)}}', SCHEMA, re.DOTALL)
     if enum:
         return constants_of_enum(record, enum[1])

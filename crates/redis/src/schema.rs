@@ -501,16 +501,21 @@ pub(super) fn records() -> impl Iterator<Item = (&'static str, &'static [FieldFo
     RECORDS.into_iter().map(|(name, fields, _)| (name, fields))
 }
 
-/// The Lua code for a record or enum, or `None` if there is none with this name.
+/// The Lua constants of an enum with their values, or `None` if there is no enum with this name.
+pub(super) fn lua_codes(name: &str) -> Option<Vec<(String, String)>> {
+    match name {
+        OutcomeCode::NAME => Some(OutcomeCode::lua_constants()),
+        ScopeCode::NAME => Some(ScopeCode::lua_constants()),
+        VerdictCode::NAME => Some(VerdictCode::lua_constants()),
+        EvidenceCode::NAME => Some(EvidenceCode::lua_constants()),
+        Step::NAME => Some(Step::lua_constants()),
+        _ => None,
+    }
+}
+
+/// The Lua code for a record, or `None` if there is none with this name.
 pub(super) fn lua_definition(name: &str) -> Option<String> {
-    let enums: [Definition; 5] = [
-        (OutcomeCode::NAME, &[], OutcomeCode::lua),
-        (ScopeCode::NAME, &[], ScopeCode::lua),
-        (VerdictCode::NAME, &[], VerdictCode::lua),
-        (EvidenceCode::NAME, &[], EvidenceCode::lua),
-        (Step::NAME, &[], Step::lua),
-    ];
-    let binary = RECORDS.into_iter().chain(enums).find(|(known, ..)| *known == name).map(|(.., lua)| lua());
+    let binary = RECORDS.into_iter().find(|(known, ..)| *known == name).map(|(.., lua)| lua());
     binary.or_else(|| texts::FORMATS.iter().find(|format| format.name == name).map(TextFormat::lua))
 }
 

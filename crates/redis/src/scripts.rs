@@ -8,6 +8,7 @@
 //!
 //! - `--@include <folder>/<name> …` inserts the files `<folder>/<name>.lua`, each only once.
 //! - `--@records <name> …` inserts the functions for records of [`schema`](crate::schema), and allows those of [`inline`].
+//!   For an enum, it provides constants such as `STEP_NEXT`.
 //! - `--@constants <NAME> …` replaces these names by their values from [`constants`](crate::schema::constants). Unlike
 //!   locals, they cost nothing in a call.
 //! - `--@keys <kind> <name> …` says which keys of each partition, workspace, endpoint or lane of its
@@ -62,8 +63,8 @@ pub(crate) trait Call: Argument {
 pub(crate) struct Declarations {
     /// The fields of each record of the reply, by the name of its type.
     pub replies: BTreeMap<&'static str, &'static [&'static str]>,
-    /// The Lua constants of each enum.
-    pub codes: BTreeSet<String>,
+    /// The Lua constants of its enums, with their values.
+    pub codes: Vec<(String, String)>,
 }
 
 /// The name of a script's file, and the script.

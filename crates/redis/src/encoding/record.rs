@@ -284,10 +284,8 @@ macro_rules! lua_enum {
             }
 
             /// The constants.
-            pub fn lua() -> String {
-                let constant = |name: &str| $crate::encoding::record::constant_name($name, name);
-                let (names, values) = ([$(constant(stringify!($variant))),+], [$(stringify!($value)),+]);
-                format!("local {} = {}\n", names.join(", "), values.join(", "))
+            pub fn lua_constants() -> Vec<(String, String)> {
+                vec![$(($crate::encoding::record::constant_name($name, stringify!($variant)), $value.to_string())),+]
             }
         }
     };
@@ -348,7 +346,7 @@ mod tests {
              bytes, number) return struct.pack('>BI4sc8I8', flag, count, text, bytes, number) end\n"
         );
         assert_eq!(Color::NAME, "color");
-        assert_eq!(Color::lua(), "local COLOR_RED, COLOR_DARK_GREEN = 1, 2\n");
+        assert_eq!(Color::lua_constants(), [("COLOR_RED".into(), "1".into()), ("COLOR_DARK_GREEN".into(), "2".into())]);
         assert_eq!((Color::from_code(2), Color::from_code(3)), (Some(Color::DarkGreen), None));
     }
 }

@@ -136,10 +136,13 @@ impl Source {
     pub fn text(&self, inputs: &str, declarations: &Declarations) -> String {
         let mut text = format!("#!lua{}\n", self.flags);
         expand("--@include scripts/arguments", &mut BTreeSet::new(), &mut text);
-        text.extend(declarations.codes.iter().map(String::as_str));
         let text = changed_for_test(without_unused(&(text + inputs + &self.code)));
         let text = inline::expand(text, declarations);
-        with_constants(&with_few_locals(text), &self.included, self.keys.offsets())
+        with_constants(
+            &with_few_locals(text),
+            &self.included,
+            [self.keys.offsets(), declarations.codes.clone()].concat(),
+        )
     }
 }
 
@@ -221,13 +224,15 @@ fn with_numbers_inlined(text: &str) -> String {
     with_values(&rest, &values)
 }
 
-/// Replaces the constants that a script has requested, and the offsets of its keys, by their values.
-fn with_constants(text: &str, included: &BTreeSet<(Directive, &str)>, offsets: Vec<(String, String)>) -> String {
+/// Replaces the constants and enums that a script has requested, and some `others`, by their values.
+fn with_constants(text: &str, included: &BTreeSet<(Directive, &str)>, mut others: Vec<(String, String)>) -> String {
+    let records = included.iter().filter(|(directive, _)| *directive == Directive::Records);
+    others.extend(records.filter_map(|(_, name)| schema::lua_codes(name)).flatten());
     let known = BTreeMap::from_iter(schema::constants::lua_constants());
     let requested = included.iter().filter(|(directive, _)| *directive == Directive::Constants);
     let mut values: BTreeMap<_, _> =
         requested.map(|(_, name)| (*name, known.get(name).expect("the constant exists").as_str())).collect();
-    values.extend(offsets.iter().map(|(name, offset)| (name.as_str(), offset.as_str())));
+    values.extend(others.iter().map(|(name, value)| (name.as_str(), value.as_str())));
     with_values(text, &values)
 }
 
@@ -265,7 +270,9 @@ fn expand(source: &'static str, included: &mut BTreeSet<(Directive, &'static str
             }
         } else if let Some(names) = line.strip_prefix("--@records ") {
             for name in names.split(' ').filter(|name| included.insert((Directive::Records, name))) {
-                *text += &schema::lua_definition(name).expect("the record exists");
+                if schema::lua_codes(name).is_none() {
+                    *text += &schema::lua_definition(name).expect("the record exists");
+                }
             }
         } else if let Some(names) = line.strip_prefix("--@constants ") {
             included.extend(names.split(' ').map(|name| (Directive::Constants, name)));

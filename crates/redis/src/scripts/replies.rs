@@ -124,7 +124,7 @@ macro_rules! reply_enum {
             }
 
             fn declare(declarations: &mut $crate::scripts::Declarations) {
-                declarations.codes.insert(Self::lua());
+                declarations.codes.extend(Self::lua_constants());
             }
         }
     };
