@@ -6,111 +6,14 @@
 --@keys workspace key failures
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped/dropped lanes/backlog lanes/release logs/old_rows memory_pressure/footprint logs/statistics
---@include health/endpoint_counts lanes/delivered lease/batch_size maintenance/key_types maintenance/clock_steps
---@include lanes/backlog_warnings maintenance/readings
---@include dropped/discarding
---@records ended_generation certificate
---@constants DROP_WARNING_INTERVAL_MS ROW_SEQ ROW_ENDED_MS DROP_DROPPED_MS
-local rest = args.limit
--- What follows from steps of the clock.
-local clock = args.wait_limits
-clock.suspended_until_ms = tonumber(call('HGET', partitions[1].key, 'expiry_suspended_until_ms')) or 0
-clock.is_suspended = now < clock.suspended_until_ms
-clock.may_expire = not clock.is_suspended and now <= (args.trusted_until_ms or now)
-
--- A log that has just lost rows keeps the next ones for this part of its maximum age, so that not each row takes a visit.
-local ROWS_OVERDUE_PART = 0.01
+--@include dropped/dropped dropped/discarding lanes/backlog lanes/backlog_warnings lanes/release health/endpoint_counts
+--@include memory_pressure/footprint maintenance/key_types maintenance/clock_steps maintenance/readings
+--@include maintenance/step maintenance/retention maintenance/ended_lanes
+--@records certificate
+--@constants DROP_WARNING_INTERVAL_MS
 
 -- A discard without a step for this long has lost its process.
 local DISCARD_STALLED_MS = 5000
-
--- The endpoint needs a visit at this time, or earlier.
-local function plan(endpoint, at_ms) endpoint.visit_ms = math.min(endpoint.visit_ms or at_ms, at_ms) end
-
-local function delete_expired_dropped(endpoint)
-  local until_ms = now - policy.dropped_retention_ms
-  local expired = call('ZRANGEBYSCORE', endpoint.dropped_by_time, '-inf', until_ms, 'LIMIT', 0, rest)
-  for i = 1, #expired do lose_dropped(endpoint, expired[i], true) end
-  rest = rest - #expired
-  local first_ms = call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]
-  if first_ms then plan(endpoint, first_ms + policy.dropped_retention_ms) end
-end
-
--- Deletes the payloads of a lane's delivered and skipped events.
-local function delete_payloads(lane)
-  if is_complete(lane) then keep_newest_payloads(lane, call('LLEN', lane.kept) / 2, 0) end
-end
-
--- Deletes the elements at the beginning of a list that have expired. `time_of` returns their time. An element that has not
--- expired keeps those behind it. Returns how many were deleted.
-local function delete_expired(endpoint, list, time_of)
-  local count, log_age_ms = 0, endpoint.workspace.log_age_ms
-  while count < rest do
-    local element = call('LINDEX', list, count)
-    if not element then break end
-    if time_of(element) + log_age_ms > now then
-      plan(endpoint, math.max(time_of(element) + log_age_ms, count > 0 and now + log_age_ms * ROWS_OVERDUE_PART or 0))
-      break
-    end
-    count = count + 1
-  end
-  if count > 0 then call('LTRIM', list, count, -1) end
-  rest = rest - count
-  return count
-end
-
--- Whether one of the recent attempts is of the event with this number. The log is read once for all lanes.
-local function has_recent_row(endpoint, seq)
-  if not endpoint.logged then
-    endpoint.logged = {}
-    for _, row in ipairs(call('LRANGE', endpoint.log, 0, -1)) do
-      endpoint.logged[tonumber(string.match(row, ROW_SEQ))] = true
-    end
-  end
-  return endpoint.logged[seq]
-end
-
--- A payload goes when its event is older than the log's age limit. That of an event which has waited stays as long as its row,
--- whose expiry plans the next visit.
-local function delete_expired_payloads(lane)
-  local endpoint, aside = lane.endpoint, call('LLEN', lane.kept) / 2
-  if aside + lane.kept_events == 0 or not is_complete(lane) then return end
-  local log_age_ms = endpoint.workspace.log_age_ms
-  local left = math.min(aside + lane.kept_events, policy.log_payloads)
-  while left > 0 do
-    local event = read_metadata((kept_metadata(lane, left - 1)))
-    local expires_ms = event.at_ms + log_age_ms
-    if expires_ms > now then
-      plan(endpoint, expires_ms + log_age_ms * ROWS_OVERDUE_PART)
-      break
-    end
-    if has_recent_row(endpoint, event.seq) then break end
-    left = left - 1
-  end
-  keep_newest_payloads(lane, aside, left)
-end
-
-local function recent_row_ms(row) return tonumber(string.match(row, ROW_ENDED_MS)) end
-local function drop_ms(drop) return tonumber(string.match(drop, DROP_DROPPED_MS)) end
-
-local function delete_expired_rows(endpoint)
-  move_old_rows(endpoint)
-  if not clock.may_expire then return end
-  local log_age_ms = endpoint.workspace.log_age_ms
-  local count = delete_expired(endpoint, endpoint.log, recent_row_ms)
-  if count > 0 then call('HINCRBY', endpoint.key, 'log_removed', count) end
-  delete_expired(endpoint, endpoint.log_failures, row_ended_ms)
-  delete_expired(endpoint, endpoint.log_summaries, row_ended_ms)
-  delete_expired(endpoint, endpoint.drops, drop_ms)
-  for _, lane in ipairs(endpoint.lanes) do delete_expired_payloads(lane) end
-  local last_attempt = call('HGET', endpoint.key, 'last_attempt')
-  if last_attempt and row_ended_ms(last_attempt) + log_age_ms <= now then
-    call('HDEL', endpoint.key, 'last_attempt')
-  elseif last_attempt then
-    plan(endpoint, row_ended_ms(last_attempt) + log_age_ms)
-  end
-end
 
 -- Repairs lanes that nothing else would find: held ones that may send again, for example because other plans include
 -- webhooks now, idle ones with events, and ones that are missing from the set of due lanes.
@@ -126,50 +29,6 @@ local function repair_lanes(endpoint)
       end
     end
   end
-end
-
--- Keeps how far a lane has delivered, for the dropped events that outlast it.
-local function remember_delivered(lane)
-  local list = dropped_list(lane.endpoint)
-  if list.events == 0 then return end
-  list.delivered_below = math.max(list.delivered_below, delivered_below(lane))
-  save_dropped_list(lane.endpoint)
-end
-
--- Deletes the lanes of generations that have ended, once their last commits can no longer be repeated and newer lanes
--- keep enough payloads.
-local function delete_ended_lanes(endpoint)
-  local ended = call('HGET', endpoint.key, 'ended_generations')
-  if not ended or ended == '' then return end
-  local kept_by_generation, left = {}, {}
-  local needed_payloads = endpoint.workspace.deletes_payloads and 0 or policy.log_payloads
-  for _, lane in ipairs(endpoint.lanes) do
-    local number = generation_of(lane)
-    local kept = math.min(lane.kept_events + call('LLEN', lane.kept) / 2, policy.log_payloads)
-    kept_by_generation[number] = (kept_by_generation[number] or 0) + kept
-  end
-  for text in string.gmatch(ended, '[^,]+') do
-    local generation, newer_payloads = read_ended_generation(text), 0
-    for number, kept in pairs(kept_by_generation) do
-      if number > generation.number then newer_payloads = newer_payloads + kept end
-    end
-    if generation.ended_ms + policy.lease_ms <= now and newer_payloads >= needed_payloads then
-      for _, lane in ipairs(endpoint.lanes) do
-        if generation_of(lane) == generation.number then
-          remember_delivered(lane)
-          delete_oldest(endpoint, lane.queue, lane.kept_events)
-          delete_oldest(endpoint, lane.kept, call('LLEN', lane.kept) / 2)
-          save_hour(endpoint.key, lane.hour)
-          call('HDEL', endpoint.key, lane.id, batch_size_field(lane.id))
-          lane.kept_events, lane.changed = 0, false
-        end
-      end
-    else
-      left[#left + 1] = text .. ','
-      if generation.ended_ms + policy.lease_ms > now then plan(endpoint, generation.ended_ms + policy.lease_ms) end
-    end
-  end
-  call('HSET', endpoint.key, 'ended_generations', table.concat(left))
 end
 
 -- Whether events wait because of the endpoint's rate or a gentle start.
@@ -302,16 +161,6 @@ local function maintain(endpoint)
     overflowed = take_overflowed(endpoint),
     footprint = footprint_of(endpoint), is_entitled = is_entitled(endpoint.workspace),
   }
-end
-
--- No visit is due in the pass that plans it.
-local function save_visit(endpoint)
-  local visits, path = endpoint.workspace.partition.visits, endpoint_path(endpoint)
-  if endpoint.visit_ms then
-    redis.pcall('ZADD', visits, decimal(math.max(endpoint.visit_ms, now + 1)), path)
-  elseif endpoint.is_visit_requested then
-    redis.pcall('ZREM', visits, path)
-  end
 end
 
 -- Redis does not undo what a script has written before an error. So what was done for a damaged endpoint is saved too.
