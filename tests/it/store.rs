@@ -48,5 +48,6 @@ mod redis_pauses;
 mod redis_platform;
 mod redis_repairs;
 mod redis_scans;
+mod redis_scripts;
 mod redis_search;
 pub mod store_fixture;

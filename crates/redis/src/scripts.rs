@@ -16,6 +16,11 @@
 //! - `--@flags <flag>` passes a flag to Redis. `allow-oom` is for scripts that free memory, and for small writes that
 //!   they depend on. Others that write are refused when Redis is full, before they have written anything.
 //!
+//! Lua allows a script 200 locals, and each function can use 60 of them. So a file with many functions has them in a table
+//! of its name: `Health.save` is in `health.lua`. The files of the fast path, and the basic ones that most scripts include,
+//! have plain local functions. Either way, define a function before its uses, because those without a later use are left
+//! out. A test fails when a script comes close to a limit.
+//!
 //! Redis identifies a script by the hash of its text, so two releases can use one Redis at the same time. An error of
 //! Redis names that hash and a line of the final text, which `recadero scripts` prints.
 //!

@@ -9,13 +9,13 @@ local endpoint = endpoints[1]
 if not exists(endpoint) then return SWITCH_MISSING end
 local result = SWITCH_STATUS
 if endpoint.is_enabled == 1 then
-  disable(endpoint, 'manual')
+  EndpointState.disable(endpoint, 'manual')
 else
   result = call('HGET', endpoint.key, 'disabled_reason') == 'manual' and SWITCH_NOTHING or SWITCH_REASON
   if discard_of(endpoint) and call('HDEL', endpoint.key, 'discard_enables') == 1 then result = SWITCH_REASON end
   -- It no longer recovers automatically.
   call('HSET', endpoint.key, 'disabled_reason', 'manual')
-  schedule_recovery(endpoint, 'manual', now)
+  EndpointState.schedule_recovery(endpoint, 'manual', now)
 end
 save()
 return result

@@ -41,24 +41,24 @@ local function drop_unlisted(lane, end_seq)
     if needs_details then
       local event = read_metadata(elements[i])
       release_body(partition, event.body_id)
-      journal_drop(endpoint, make_drop(event.seq, now, 'discarded', event.event_type, event.id))
+      Dropped.journal_drop(endpoint, make_drop(event.seq, now, 'discarded', event.event_type, event.id))
     end
   end
   write_journal(partition, partition.unwritten)
   partition.unwritten = nil
   local count = #elements / 2
-  trim_lane(lane, count, bytes)
-  count_drops(endpoint, 'discarded', count)
-  local list = dropped_list(endpoint)
+  Dropped.trim_lane(lane, count, bytes)
+  Outbox.count_drops(endpoint, 'discarded', count)
+  local list = DroppedList.of(endpoint)
   list.overflowed = list.overflowed + count
-  save_dropped_list(endpoint)
+  DroppedList.save(endpoint)
   return count
 end
 
 -- Returns how many events were dropped, and about how many are left if another step has to follow.
 local function discard_some()
   -- A damaged list would lose the events.
-  dropped_sizes(endpoint)
+  DroppedList.sizes(endpoint)
   local left, oldest, lowest = survey()
   -- Later events would push so many out of the dropped list and the history of drops. Listing them costs ten times as much.
   local unlisted = left - math.max(policy.dropped_events, policy.log_events)
@@ -68,7 +68,7 @@ local function discard_some()
   local bytes_min = waiting_bytes() - seeking.BYTES_PER_READ
   local function is_next(event) return event.seq <= discard.last_seq and waiting_bytes() > bytes_min end
   local function has_no_lease(lane) return not is_leased(lane) end
-  count = drop_oldest(endpoint.lanes, args.limit, 'discarded', true, is_next, has_no_lease)
+  count = Dropped.drop_oldest(endpoint.lanes, args.limit, 'discarded', true, is_next, has_no_lease)
   local is_step_full = count == args.limit or waiting_bytes() <= bytes_min
   return count, is_step_full and math.max(0, left - count)
 end
@@ -79,7 +79,7 @@ if left then
   call('HSET', endpoint.key, 'discard_until', decimal(discard.last_seq), 'discard_epoch', endpoint.enable_epoch,
     'discard_step_ms', now_text)
   if enables then call('HSET', endpoint.key, 'discard_enables', 1) end
-  end_recovery(endpoint)
+  Health.end_recovery(endpoint)
   request_visit(endpoint)
   save_and_release()
   return enable_reply{dropped = dropped, left = left}
@@ -89,7 +89,7 @@ if not enables then
   save_and_release()
   return enable_reply{dropped = dropped}
 end
-enable(endpoint, 'manual')
+EndpointState.enable(endpoint, 'manual')
 release_lanes(endpoint, true)
 save()
 return enable_reply{dropped = dropped, has_enabled = true}

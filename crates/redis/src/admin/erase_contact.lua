@@ -18,8 +18,8 @@ local function erase_dropped(after)
   local ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '(' .. after, '+inf', 'WITHSCORES', 'LIMIT', 0, rest)
   for i = 1, #ids, 2 do
     local entry = call('HGET', endpoint.dropped, ids[i])
-    if string.find(entry, contact, 1, true) and read_metadata(metadata_of_dropped(entry)).contact == contact then
-      delete_dropped(endpoint, ids[i])
+    if string.find(entry, contact, 1, true) and read_metadata(DroppedList.metadata_of(entry)).contact == contact then
+      Dropped.delete(endpoint, ids[i])
       dropped, rest = dropped + 1, rest - DELETION_COST
     end
     rest = rest - 1
@@ -112,8 +112,8 @@ local function erase_rows(list, first)
   local elements = rest > 0 and call('LRANGE', list, first, first + rest - 1) or {}
   for i = 1, #elements do
     local row, erased = elements[i], nil
-    if is_packed(row) then
-      erased = packed_without(row, logged_contact)
+    if PackedSummary.is_packed(row) then
+      erased = PackedSummary.without(row, logged_contact)
     elseif contact_of(row) == logged_contact then
       erased = without_contact(row)
     elseif shares_request(row) and summary_of(row) ~= row and may_have_contact(list, first + i - 1, row) then
@@ -129,7 +129,7 @@ local function erase_rows(list, first)
 end
 
 local function erase_recent_rows(after)
-  move_old_rows(endpoint)
+  OldRows.move(endpoint)
   local last_attempt = call('HGET', endpoint.key, 'last_attempt')
   if last_attempt and contact_of(last_attempt) == logged_contact then
     call('HSET', endpoint.key, 'last_attempt', without_contact(last_attempt))
@@ -142,8 +142,8 @@ local function erase_recent_rows(after)
 end
 
 local function erase_old_rows(list, after)
-  local last = erase_rows(list, count_rows_before(list, after + 1))
-  return last and row_number(call('LINDEX', list, last - 1))
+  local last = erase_rows(list, OldRows.count_rows_before(list, after + 1))
+  return last and OldRows.row_number(call('LINDEX', list, last - 1))
 end
 
 -- Events can move from one place to another between two steps. Those that were dropped since the first search are found in

@@ -17,11 +17,11 @@ end
 
 local dropped_ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '-inf', decimal(last_seq), 'LIMIT', 0, limit + 1)
 local removed = math.min(limit, #dropped_ids)
-for i = 1, removed do delete_dropped(endpoint, dropped_ids[i]) end
-local list = dropped_list(endpoint)
+for i = 1, removed do Dropped.delete(endpoint, dropped_ids[i]) end
+local list = DroppedList.of(endpoint)
 if list.gone > 0 and list.gone_seq <= last_seq then
   list.gone, list.gone_seq = 0, 0
-  save_dropped_list(endpoint)
+  DroppedList.save(endpoint)
   call('HDEL', endpoint.key, 'loss')
 end
 
@@ -56,14 +56,14 @@ while next_seq and removed < limit do
   next_seq = heads[next_seq + 1] and next_seq + 1 or lowest_head()
 end
 for i, reader in ipairs(readers) do
-  if reader.events > 0 then trim_lane(endpoint.lanes[i], reader.events, reader.bytes) end
+  if reader.events > 0 then Dropped.trim_lane(endpoint.lanes[i], reader.events, reader.bytes) end
 end
 for _, body_id in ipairs(body_ids) do release_body(endpoint.workspace.partition, body_id) end
 if removed > 0 then request_visit(endpoint) end
 
 local is_unfinished = #dropped_ids > limit or next_seq ~= nil
 if is_unfinished then
-  end_recovery(endpoint)
+  Health.end_recovery(endpoint)
   save_and_release()
   return handover_reply{result = HANDOVER_MORE, removed = removed}
 end
@@ -75,7 +75,7 @@ for _, drop in ipairs(drops) do
 end
 call('DEL', endpoint.drops)
 call_with_all('RPUSH', endpoint.drops, later_drops)
-enable(endpoint, 'manual')
+EndpointState.enable(endpoint, 'manual')
 release_lanes(endpoint, true)
 save()
 return handover_reply{result = HANDOVER_DONE, removed = removed}

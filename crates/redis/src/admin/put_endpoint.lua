@@ -18,9 +18,9 @@ else
 end
 if is_external_id_taken(endpoint, args.external_id) then return PUT_TAKEN end
 if not is_routing_unchanged(workspace.key, args.routing) then return PUT_CHANGED end
-local generations = generations_of(endpoint)
+local generations = Generations.of(endpoint)
 local newest = generations[#generations]
-if exists(endpoint) and not has_current_lanes(endpoint) then return PUT_CHANGED end
+if exists(endpoint) and not Generations.has_current_lanes(endpoint) then return PUT_CHANGED end
 local is_new_generation = not newest or newest.number ~= args.generation
 if is_new_generation and #generations >= args.generations_max then return PUT_DRAINING end
 local changes_lanes = is_new_generation or newest.lanes ~= args.lanes
@@ -42,8 +42,8 @@ if changes_lanes then
     newest.lanes = args.lanes
   end
   generations.version = generations.version + 1
-  end_empty_generations(endpoint)
-  save_generations(endpoint)
+  Generations.end_empty(endpoint)
+  Generations.save(endpoint)
 end
 if exists(endpoint) then
   if args.changes_url then end_pause(endpoint) end
@@ -58,10 +58,10 @@ if exists(endpoint) then
 else
   endpoint.is_enabled = args.disabled_reason and 0 or 1
   count_endpoint(workspace, endpoint.is_enabled, 1)
-  if endpoint.is_enabled == 0 then set_disabled(endpoint, args.disabled_reason) end
+  if endpoint.is_enabled == 0 then EndpointState.set_disabled(endpoint, args.disabled_reason) end
 end
 endpoint.config_version, endpoint.changed = args.config_version, true
-local health = health_of(endpoint)
+local health = Health.of(endpoint)
 health.has_own_rate = args.rate and 1 or 0
 if args.chat_rate then
   call('HSET', endpoint.key, 'chat_rate', args.chat_rate)
@@ -74,10 +74,10 @@ if health.can_recover ~= can_recover then
   health.can_recover = can_recover
   if endpoint.is_enabled == 0 then
     local fields = call('HMGET', endpoint.key, 'disabled_reason', 'disabled_ms')
-    schedule_recovery(endpoint, fields[1], tonumber(fields[2]))
+    EndpointState.schedule_recovery(endpoint, fields[1], tonumber(fields[2]))
   end
 end
-save_health(endpoint)
+Health.save(endpoint)
 if args.certificate then
   call('HSET', endpoint.key, 'certificate', args.certificate)
   request_visit(endpoint)

@@ -6,7 +6,7 @@
 --@include scripts/frame logs/old_rows
 local endpoint, row = endpoints[1], args.row
 if not exists(endpoint) then return nil end
-move_old_rows(endpoint)
+OldRows.move(endpoint)
 local last_number = (call('HGET', endpoint.key, 'log_removed') or 0) + call('LLEN', endpoint.log)
 
 -- The rest of a row may be encrypted, and then differs each time.
@@ -18,5 +18,5 @@ for i = #newest, 1, -1 do
   end
 end
 log_attempt(endpoint, now, 0, row, true)
-move_old_rows(endpoint)
+OldRows.move(endpoint)
 return last_number + 1

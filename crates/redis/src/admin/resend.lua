@@ -9,7 +9,7 @@ local endpoint, partition = endpoints[1], partitions[1]
 local refusal = check_appends(partition, args.expectation)
 if refusal then return refusal end
 count_append(partition)
-check_keys_for_return(endpoint)
+Dropped.check_keys_for_return(endpoint)
 local targets = newest_lanes(endpoint)
 
 local function resend_kept(id)
@@ -23,7 +23,7 @@ local function resend_kept(id)
 end
 
 local function resend_dropped(id)
-  local metadata, body = remove_from_dropped(endpoint, id)
+  local metadata, body = Dropped.remove(endpoint, id)
   if metadata then push_again(targets, metadata, body) end
   return metadata ~= nil
 end

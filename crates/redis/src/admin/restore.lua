@@ -12,8 +12,8 @@
 local endpoint, limit, only_counts = endpoints[1], args.limit, args.only_counts
 if endpoint.is_enabled == 1 then return restore_reply{} end
 if discard_of(endpoint) then return restore_reply{} end
-local generations = generations_of(endpoint)
-local list, lanes_of, delivered = dropped_list(endpoint), lanes_by_generation(endpoint), {}
+local generations = Generations.of(endpoint)
+local list, lanes_of, delivered = DroppedList.of(endpoint), lanes_by_generation(endpoint), {}
 for _, lane in ipairs(endpoint.lanes) do
   if is_leased(lane) and not only_counts then return restore_reply{is_leased = true} end
   delivered[lane] = delivered_below(lane)
@@ -37,7 +37,7 @@ end
 
 -- Kept payloads are in the order of their numbers. Those of skipped events can be newer than a restored event.
 local function delete_kept_above(lane, seq)
-  set_kept_aside(lane)
+  Dropped.set_kept_aside(lane)
   local newest = call('LINDEX', lane.kept, -2)
   while newest and seq_of(newest) > seq do
     call('LTRIM', lane.kept, 0, -3)
@@ -85,21 +85,21 @@ local restored, restored_bytes, by_lane = 0, 0, {}
 
 -- Unlike a resend, a restore also changes the history of drops and the kept payloads.
 local function check_keys_for_restore()
-  check_keys_for_return(endpoint)
+  Dropped.check_keys_for_return(endpoint)
   call('LLEN', endpoint.drops)
   for _, lane in ipairs(endpoint.lanes) do call('LLEN', lane.kept) end
 end
 
 local function take(entry, event)
   if restored == 0 then check_keys_for_restore() end
-  event.metadata, event.body = remove_from_dropped(endpoint, event.id)
+  event.metadata, event.body = Dropped.remove(endpoint, event.id)
   local drop = make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id)
   -- A miss reads the whole list, so the likely form comes first. A copy that was dropped in format 6 has no mark.
   local is_marked = event.resent == 1 and policy.marks_resent_drops == 1
   if not is_marked or call('LREM', endpoint.drops, -1, drop .. RESENT_DROP_SUFFIX) == 0 then
     call('LREM', endpoint.drops, -1, drop)
   end
-  record_requeued(endpoint, event.seq, event.seq, event)
+  Dropped.record_requeued(endpoint, event.seq, event.seq, event)
   local lane = target_of(event)
   by_lane[lane] = by_lane[lane] or {}
   table.insert(by_lane[lane], event)
@@ -132,14 +132,14 @@ if not only_counts then
   end
   if restored > 0 then
     list.restored_ms = now
-    save_dropped_list(endpoint)
+    DroppedList.save(endpoint)
     count_waiting(endpoint, restored)
     request_visit(endpoint)
     endpoint.events_bound, endpoint.changed = endpoint.events_bound + restored, true
   end
-  if continue_below then end_recovery(endpoint) end
+  if continue_below then Health.end_recovery(endpoint) end
   save_and_release()
   if restored > 0 then borrow_if_needed(endpoint, limited_lanes(endpoint), args.lends) end
 end
 if continue_below then return restore_reply{restored = restored, continue_below = continue_below} end
-return restore_reply{restored = restored, gone = gone_events(endpoint)}
+return restore_reply{restored = restored, gone = DroppedList.gone_events(endpoint)}

@@ -14,16 +14,16 @@ if not head or read_metadata(head).id ~= args.event then return false end
 local has_failed = lane.is_tried ~= 0
 local waits = has_failed and lane.state ~= HELD and lane.due_ms > now
 if args.retries then
-  local health = health_of(lane.endpoint)
+  local health = Health.of(lane.endpoint)
   local is_in_pause = lane.endpoint.is_enabled == 1 and health.is_probing == 1 and health.not_before_ms > now
   if not waits and not is_in_pause then return false end
   if has_failed then lane.is_tried, lane.changed = RETRIED_EARLY, true end
 else
   if not has_failed then return false end
   -- A damaged list would lose the event.
-  dropped_sizes(lane.endpoint)
-  drop_event(lane, true, 'discarded', true)
-  count_drops(lane.endpoint, 'discarded', 1)
+  DroppedList.sizes(lane.endpoint)
+  Dropped.drop_event(lane, true, 'discarded', true)
+  Outbox.count_drops(lane.endpoint, 'discarded', 1)
 end
 if lane.waiting_events == 0 then
   set_state(lane, IDLE)

@@ -352,7 +352,7 @@ for _, place_at in ipairs(off_fast_path) do
   local lane = load_lane(place_at)
   if lane.state == IDLE then
     if not is_complete(lane) then recount(lane) end
-    if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
+    if Generations.is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
   end
 end
 save()

@@ -10,19 +10,19 @@ local function reduce_backlog(endpoint, limited, limit, events_max, bytes_max, o
     return stored_bytes(endpoint, limited) > bytes_max and (not only_borrowed or exceeds_plain_limits(endpoint, limited))
   end
   local function can_delete_dropped()
-    return dropped_list(endpoint).events > 0 and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)
+    return DroppedList.of(endpoint).events > 0 and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)
   end
   local events_before, bytes_before = sum_backlog(limited), stored_bytes(endpoint, limited)
 
   local for_events =
-    drop_oldest(limited, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
+    Dropped.drop_oldest(limited, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
   local deleted = 0
   while for_events + deleted < limit and can_delete_dropped() and exceeds_bytes() do
-    if delete_oldest_dropped(endpoint) then deleted = deleted + 1 end
+    if Dropped.delete_oldest(endpoint) then deleted = deleted + 1 end
   end
   local for_bytes = 0
   if not can_delete_dropped() then
-    for_bytes = drop_oldest(limited, limit - for_events - deleted, 'backlog_bytes', false, exceeds_bytes, never)
+    for_bytes = Dropped.drop_oldest(limited, limit - for_events - deleted, 'backlog_bytes', false, exceeds_bytes, never)
   end
   local freed_bytes = bytes_before - stored_bytes(endpoint, limited)
   set_bounds(endpoint, endpoint.lanes)

@@ -8,15 +8,15 @@
 local function warn_of_loss(endpoint, loss)
   if loss.is_told == 1 or endpoint.is_evicted or policy.may_hold == 0 then return end
   loss.is_told = 1
-  local list = dropped_list(endpoint)
+  local list = DroppedList.of(endpoint)
   if list.warned_ms == now or list.full_warned_ms <= now and now < list.full_warned_ms + FULL_WARNING_DELAY_MS then return end
-  record_drop_warning(endpoint, LOSS_WARNING_PREFIX, 'dropped', '')
+  DropWarnings.record(endpoint, LOSS_WARNING_PREFIX, 'dropped', '')
 end
 
 -- Counts an event that is no longer stored, although the owner has not asked for that. Of an expiry, the owner was warned
 -- beforehand.
 local function count_gone(endpoint, event, has_expired)
-  local list = dropped_list(endpoint)
+  local list = DroppedList.of(endpoint)
   list.gone, list.gone_seq = list.gone + 1, math.max(list.gone_seq, event.seq)
 
   endpoint.loss = endpoint.loss or read_loss(call('HGET', endpoint.key, 'loss'))

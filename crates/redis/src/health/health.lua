@@ -6,34 +6,35 @@
 --@include lanes/lane_state
 --@records health step
 --@constants LANES_PER_SECOND FULL_PACE STEADY_MS STEADY_MS_MAX PAUSE_MS
+local Health = {}
 
-local function health_of(endpoint)
+function Health.of(endpoint)
   endpoint.health = endpoint.health or read_health(call('HGET', endpoint.key, 'health'))
   return endpoint.health
 end
 
 -- The time between two tokens in microseconds, or 0 if the pace has no limit.
-local function token_interval_us(health)
+function Health.token_interval_us(health)
   local of_start = health.start_pace > 0 and math.floor(1000000 / health.start_pace) or 0
   return math.max(health.interval_us, of_start)
 end
 
-local function save_health(endpoint)
+function Health.save(endpoint)
   local health = endpoint.health
   -- Trials end with their outage. A disabled endpoint has none.
   if health.is_probing == 0 or endpoint.is_enabled == 0 then health.trial_ms, health.witness = 0, '' end
-  local is_restricted = health.is_probing == 1 or token_interval_us(health) > 0 or health.awaits_delivery == 1
+  local is_restricted = health.is_probing == 1 or Health.token_interval_us(health) > 0 or health.awaits_delivery == 1
   endpoint.is_restricted = is_restricted and 1 or 0
   endpoint.changed = true
   call('HSET', endpoint.key, 'health', pack_health(health))
 end
 
 -- Returns the held lanes of the oldest generation, those that have waited longest first.
-local function lanes_in_order_of_waiting(endpoint)
+function Health.lanes_in_order_of_waiting(endpoint)
   load_all_lanes(endpoint)
   local held = {}
   for _, lane in ipairs(endpoint.lanes) do
-    if lane.state == HELD and is_oldest(lane) then held[#held + 1] = lane end
+    if lane.state == HELD and Generations.is_oldest(lane) then held[#held + 1] = lane end
   end
   local function index_of(lane) return tonumber(string.match(lane.id, '%d+$')) end
   table.sort(held, function(a, b)
@@ -44,48 +45,48 @@ local function lanes_in_order_of_waiting(endpoint)
 end
 
 -- Returns whether a held lane only waits until the prober or the witness has succeeded.
-local function waits_for_prober(lane)
+function Health.waits_for_prober(lane)
   if lane.endpoint.is_restricted == 0 then return false end
-  local health = health_of(lane.endpoint)
+  local health = Health.of(lane.endpoint)
   return health.is_probing == 1 and health.prober ~= lane.id and health.witness ~= lane.id
 end
 
 -- The same for a lane that is about to make an attempt or wait for a retry. If there is no prober, the lane becomes it.
-local function is_after_prober(lane)
+function Health.is_after_prober(lane)
   local endpoint = lane.endpoint
-  local health = endpoint.is_restricted == 1 and health_of(endpoint)
+  local health = endpoint.is_restricted == 1 and Health.of(endpoint)
   if health and health.is_probing == 1 and health.prober == '' then
     health.prober = lane.id
-    save_health(endpoint)
+    Health.save(endpoint)
   end
-  return waits_for_prober(lane)
+  return Health.waits_for_prober(lane)
 end
 
 -- Whether an attempt of a lane's head has failed.
-local function has_failed_head(lane) return lane.pool == SUSPECT and lane.is_tried ~= 0 end
+function Health.has_failed_head(lane) return lane.pool == SUSPECT and lane.is_tried ~= 0 end
 
 -- Returns the lane with this id if it belongs to the oldest generation and is not idle.
-local function busy_lane(endpoint, id)
+function Health.busy_lane(endpoint, id)
   if id == '' then return nil end
   for _, lane in ipairs(endpoint.lanes) do
-    if lane.id == id then return lane.state ~= IDLE and is_oldest(lane) and lane or nil end
+    if lane.id == id then return lane.state ~= IDLE and Generations.is_oldest(lane) and lane or nil end
   end
   if endpoint.has_all_lanes then return nil end
   load_all_lanes(endpoint)
-  return busy_lane(endpoint, id)
+  return Health.busy_lane(endpoint, id)
 end
 
 -- The witness becomes a lane like the others. If it waits for its trial, it is held.
-local function dismiss_witness(endpoint)
-  local witness = busy_lane(endpoint, endpoint.health.witness)
+function Health.dismiss_witness(endpoint)
+  local witness = Health.busy_lane(endpoint, endpoint.health.witness)
   if witness and witness.state == WAITING and witness.due_ms > now then set_state(witness, HELD) end
   endpoint.health.witness = ''
 end
 
 -- Makes the held lane ready that has waited longest, and returns its id or an empty text. A witness must not have failed.
-local function release_longest_waiting(endpoint, is_witness)
-  for _, lane in ipairs(lanes_in_order_of_waiting(endpoint)) do
-    if not is_witness or not has_failed_head(lane) and lane.id ~= endpoint.health.prober then
+function Health.release_longest_waiting(endpoint, is_witness)
+  for _, lane in ipairs(Health.lanes_in_order_of_waiting(endpoint)) do
+    if not is_witness or not Health.has_failed_head(lane) and lane.id ~= endpoint.health.prober then
       make_ready(lane)
       return lane.id
     end
@@ -94,38 +95,38 @@ local function release_longest_waiting(endpoint, is_witness)
 end
 
 -- Replaces a prober or a witness that has no event left by the lane that has waited longest.
-local function choose_prober(endpoint)
+function Health.choose_prober(endpoint)
   if endpoint.is_restricted == 0 then return end
-  local health = health_of(endpoint)
+  local health = Health.of(endpoint)
   if health.is_probing == 0 then return end
   local prober, witness = health.prober, health.witness
-  if not busy_lane(endpoint, prober) then
-    dismiss_witness(endpoint)
-    health.prober = release_longest_waiting(endpoint, false)
+  if not Health.busy_lane(endpoint, prober) then
+    Health.dismiss_witness(endpoint)
+    health.prober = Health.release_longest_waiting(endpoint, false)
   end
-  if health.trial_ms > 0 and not busy_lane(endpoint, health.witness) then
-    health.witness = release_longest_waiting(endpoint, true)
+  if health.trial_ms > 0 and not Health.busy_lane(endpoint, health.witness) then
+    health.witness = Health.release_longest_waiting(endpoint, true)
   end
-  if health.prober ~= prober or health.witness ~= witness then save_health(endpoint) end
+  if health.prober ~= prober or health.witness ~= witness then Health.save(endpoint) end
 end
 
 -- Ends a gentle start.
-local function end_start(health)
+function Health.end_start(health)
   health.start_pace, health.start_delivered, health.steady_until_ms, health.start_failures = 0, 0, 0, 0
 end
 
 -- A gentle start ends when no event waits.
-local function end_start_if_empty(endpoint)
+function Health.end_start_if_empty(endpoint)
   if endpoint.health.start_pace == 0 then return end
   load_all_lanes(endpoint)
-  if sum_backlog(endpoint.lanes) == 0 then end_start(endpoint.health) end
+  if sum_backlog(endpoint.lanes) == 0 then Health.end_start(endpoint.health) end
 end
 
 -- Lanes that wait for a token of the previous pace give it back and ask again. `previous_us` was the time between two
 -- tokens. The measured progress belongs to that pace too.
-local function renew_tokens(endpoint, previous_us)
+function Health.renew_tokens(endpoint, previous_us)
   local health, first_ms = endpoint.health, nil
-  if token_interval_us(health) == previous_us then return end
+  if Health.token_interval_us(health) == previous_us then return end
   call('HDEL', endpoint.key, 'readings')
   load_all_lanes(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
@@ -138,9 +139,9 @@ local function renew_tokens(endpoint, previous_us)
 end
 
 -- Puts a lane that has to wait for a token into the right state. Returns when it is due, or nil if it need not wait.
-local function wait_for_token(lane)
-  local endpoint, health = lane.endpoint, health_of(lane.endpoint)
-  local interval_us, now_us = token_interval_us(health), now * 1000
+function Health.wait_for_token(lane)
+  local endpoint, health = lane.endpoint, Health.of(lane.endpoint)
+  local interval_us, now_us = Health.token_interval_us(health), now * 1000
   local has_token = lane.state == WAITING_WITH_TOKEN
   if health.start_pace > 0 then
     load_all_lanes(endpoint)
@@ -157,7 +158,7 @@ local function wait_for_token(lane)
   local burst = health.start_pace > 0 and 1 or math.max(health.burst, 1)
   local taken_until_us = math.max(health.taken_until_us, now_us)
   health.taken_until_us = taken_until_us + interval_us
-  save_health(endpoint)
+  Health.save(endpoint)
   local valid_ms = math.ceil(math.max(taken_until_us - (burst - 1) * interval_us, now_us) / 1000)
   if valid_ms <= now then return nil end
   set_state(lane, WAITING_WITH_TOKEN, valid_ms)
@@ -167,27 +168,27 @@ end
 -- Decides whether a lane can be leased, and puts it into the right state if not. Without `makes_attempt`, the lane only
 -- becomes ready, and a later claim decides when it has to wait. Returns the step, and when the lane is due if it waits:
 -- STEP_NEXT if it can be leased, STEP_WAITING or STEP_HELD.
-local function admit(lane, makes_attempt, is_repeat)
+function Health.admit(lane, makes_attempt, is_repeat)
   local endpoint = lane.endpoint
   if endpoint.is_restricted == 0 then
     if may_send(endpoint) then return STEP_NEXT end
     set_state(lane, HELD)
     return STEP_HELD
   end
-  local health = health_of(endpoint)
+  local health = Health.of(endpoint)
   local can_recover = health.is_probing == 1 and is_entitled(endpoint.workspace)
   if not may_send(endpoint) and not can_recover then
     set_state(lane, HELD)
     return STEP_HELD
   end
   if health.is_probing == 1 then
-    if is_after_prober(lane) then
-      if health.trial_ms == 0 or health.witness ~= '' or has_failed_head(lane) then
+    if Health.is_after_prober(lane) then
+      if health.trial_ms == 0 or health.witness ~= '' or Health.has_failed_head(lane) then
         set_state(lane, HELD)
         return STEP_HELD
       end
       health.witness = lane.id
-      save_health(endpoint)
+      Health.save(endpoint)
     end
     local not_before_ms = health.not_before_ms
     -- A time beyond its wait is from before a step of the clock.
@@ -199,18 +200,18 @@ local function admit(lane, makes_attempt, is_repeat)
       return STEP_WAITING, not_before_ms
     end
   end
-  if makes_attempt and not is_repeat and token_interval_us(health) > 0 then
-    local due_ms = wait_for_token(lane)
+  if makes_attempt and not is_repeat and Health.token_interval_us(health) > 0 then
+    local due_ms = Health.wait_for_token(lane)
     if due_ms then return STEP_WAITING, due_ms end
   end
   return STEP_NEXT
 end
 
 -- Ends the automatic recovery of a disabled endpoint for this enable epoch.
-local function end_recovery(endpoint)
+function Health.end_recovery(endpoint)
   call('HSET', endpoint.key, 'recovery_ended_in', endpoint.enable_epoch)
-  local health = health_of(endpoint)
+  local health = Health.of(endpoint)
   if health.is_probing == 0 then return end
   health.is_probing, health.prober, health.not_before_ms = 0, '', 0
-  save_health(endpoint)
+  Health.save(endpoint)
 end

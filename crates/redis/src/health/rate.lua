@@ -16,12 +16,12 @@ end
 local function set_rate(endpoint, own)
   local rate = own and read_rate(own) or default_rate(endpoint)
   local interval_us, burst = rate.interval_us or 0, rate.burst or 0
-  local health = health_of(endpoint)
+  local health = Health.of(endpoint)
   if health.interval_us == interval_us and health.burst == burst then return end
   health.interval_us, health.burst, health.taken_until_us = interval_us, burst, 0
-  save_health(endpoint)
+  Health.save(endpoint)
   load_all_lanes(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
-    if lane.state == WAITING_WITH_TOKEN and is_oldest(lane) then make_ready(lane) end
+    if lane.state == WAITING_WITH_TOKEN and Generations.is_oldest(lane) then make_ready(lane) end
   end
 end

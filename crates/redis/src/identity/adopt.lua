@@ -11,7 +11,7 @@
 local function jump_rows(endpoint)
   local attempt = newest_attempt(endpoint)
   if attempt then call('HSET', endpoint.key, 'last_attempt', attempt) end
-  make_rows_old(endpoint, call('LLEN', endpoint.log))
+  OldRows.make_rows_old(endpoint, call('LLEN', endpoint.log))
   call('HSET', endpoint.key, 'log_removed', decimal(jumped(tonumber(call('HGET', endpoint.key, 'log_removed') or 0))))
 end
 

@@ -36,11 +36,11 @@ end
 -- Whether the dropped list has this event, and not another one with its id.
 local function is_in_dropped_list(event)
   local entry = not args.were_missed and call('HGET', endpoint.dropped, event.id)
-  return entry and original_seq_of(read_metadata(metadata_of_dropped(entry))) == original_seq_of(event)
+  return entry and Dropped.original_seq_of(read_metadata(DroppedList.metadata_of(entry))) == Dropped.original_seq_of(event)
 end
 
 -- This comes before the progress is saved, because it raises an error if the endpoint is damaged.
-check_keys_for_return(endpoint)
+Dropped.check_keys_for_return(endpoint)
 local targets = newest_lanes(endpoint)
 if args.replay then
   if not is_next_replay(endpoint, args.replay) or not has_room() then return archived_reply{} end
@@ -51,7 +51,7 @@ for _, event in ipairs(args.events) do
   local archived = read_metadata(event.metadata)
   local id = archived.id
   if args.replay or #waiting_copies(endpoint, id) == 0 then
-    if is_in_dropped_list(archived) then delete_dropped(endpoint, id) end
+    if is_in_dropped_list(archived) then Dropped.delete(endpoint, id) end
     local metadata = push_again(targets, event.metadata, event.body)
     if args.were_missed and policy.archives == 1 then record_as_routed(metadata, archived.at_ms) end
   end

@@ -4,7 +4,7 @@
 -- Stores the exact backlog of an endpoint as its upper bound. An append only increases the bound.
 local function set_bounds(endpoint, some_lanes)
   local events, bytes = sum_backlog(some_lanes)
-  endpoint.events_bound, endpoint.bytes_bound = events, bytes + dropped_list(endpoint).bytes
+  endpoint.events_bound, endpoint.bytes_bound = events, bytes + DroppedList.of(endpoint).bytes
   endpoint.changed = true
 end
 
@@ -12,10 +12,10 @@ end
 -- All of its lanes must be loaded.
 local function is_inactive(endpoint)
   if endpoint.is_enabled == 0 then return true end
-  if endpoint.is_restricted == 1 and health_of(endpoint).is_probing == 1 then return true end
+  if endpoint.is_restricted == 1 and Health.of(endpoint).is_probing == 1 then return true end
   local has_events = false
   for _, lane in ipairs(endpoint.lanes) do
-    if lane.state ~= IDLE and is_oldest(lane) then
+    if lane.state ~= IDLE and Generations.is_oldest(lane) then
       if lane.pool == HEALTHY then return false end
       has_events = true
     end

@@ -3,23 +3,23 @@
 --@constants FILLING_WARNING_PREFIX FULL_WARNING_PREFIX FULL_WARNING_DELAY_MS
 
 local function warn_of_filling(endpoint, events, bytes)
-  local list = dropped_list(endpoint)
+  local list = DroppedList.of(endpoint)
   local part = list.is_filling == 1 and 4 or 2
   local is_filling = events > 1 and (part * events >= policy.backlog_events or part * bytes >= policy.backlog_bytes)
   if is_filling and list.is_filling == 0 and policy.may_hold == 1 then
     list.is_filling = 1
-    record_drop_warning(endpoint, FILLING_WARNING_PREFIX, 'behind', events)
+    DropWarnings.record(endpoint, FILLING_WARNING_PREFIX, 'behind', events)
   elseif not is_filling and list.is_filling == 1 then
     list.is_filling = 0
-    save_dropped_list(endpoint)
+    DroppedList.save(endpoint)
   end
 end
 
 -- A limit moves an event to the dropped list. An enabled endpoint has the warning of a drop for that.
 local function warn_of_being_full(endpoint)
   if endpoint.is_enabled == 1 or endpoint.is_evicted or policy.may_hold == 0 or policy.dropped_events == 0 then return end
-  local list = dropped_list(endpoint)
+  local list = DroppedList.of(endpoint)
   if list.full_warned_ms > 0 and list.full_epoch == endpoint.enable_epoch then return end
   list.full_epoch, list.full_warned_ms = endpoint.enable_epoch, now
-  record_drop_warning(endpoint, FULL_WARNING_PREFIX, 'dropped', '', decimal(now + FULL_WARNING_DELAY_MS))
+  DropWarnings.record(endpoint, FULL_WARNING_PREFIX, 'dropped', '', decimal(now + FULL_WARNING_DELAY_MS))
 end

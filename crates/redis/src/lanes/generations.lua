@@ -8,9 +8,10 @@
 --@include scripts/frame maintenance/visits
 --@constants GENERATION_LIST_PATTERN GENERATION_LIST_FORMAT GENERATION_PATTERN GENERATION_FORMAT ENDED_GENERATION_FORMAT
 --@constants ENDPOINT_MISSING LANES_CHANGED
+local Generations = {}
 
 -- Returns the list of generations, each with `number`, `lanes`, `first_seq` and `busy`.
-local function generations_of(endpoint)
+function Generations.of(endpoint)
   if not endpoint.generation_list then
     local list = {}
     local version, text = string.match(call('HGET', endpoint.key, 'generations') or '0 ', GENERATION_LIST_PATTERN)
@@ -26,23 +27,23 @@ local function generations_of(endpoint)
 end
 
 -- Returns the records of all generations that have lanes, separated by commas. They name the lanes if the hash is gone.
-local function stored_generations(endpoint)
+function Generations.stored(endpoint)
   local fields = call('HMGET', endpoint.key, 'ended_generations', 'generations')
   local _, current = string.match(fields[2], GENERATION_LIST_PATTERN)
   return (fields[1] or '') .. current
 end
 
 -- Whether the lanes of the call are those that the endpoint has.
-local function has_current_lanes(endpoint) return generations_of(endpoint).version == endpoint.named_version end
+function Generations.has_current_lanes(endpoint) return Generations.of(endpoint).version == endpoint.named_version end
 
 -- Returns the reply for an endpoint whose lanes cannot be worked on, or nil. `OnLanes` in `generations.rs` reads it.
-local function refusal_of(endpoint)
+function Generations.refusal_of(endpoint)
   if not exists(endpoint) then return redis.status_reply(ENDPOINT_MISSING) end
-  if not has_current_lanes(endpoint) then return redis.status_reply(LANES_CHANGED) end
+  if not Generations.has_current_lanes(endpoint) then return redis.status_reply(LANES_CHANGED) end
   return nil
 end
 
-local function save_generations(endpoint)
+function Generations.save(endpoint)
   local list, texts = endpoint.generation_list, {}
   for i = 1, #list do
     local it = list[i]
@@ -52,17 +53,17 @@ local function save_generations(endpoint)
   endpoint.generations, endpoint.changed = #list, true
 end
 
-local function generation_of(lane) return tonumber(string.match(lane.id, '^%d+')) end
+function Generations.number_of(lane) return tonumber(string.match(lane.id, '^%d+')) end
 
 -- Whether the lane's generation is the oldest one. Only its lanes may send.
-local function is_oldest(lane)
+function Generations.is_oldest(lane)
   local endpoint = lane.endpoint
-  return endpoint.generations <= 1 or generations_of(endpoint)[1].number == generation_of(lane)
+  return endpoint.generations <= 1 or Generations.of(endpoint)[1].number == Generations.number_of(lane)
 end
 
 -- Ends the oldest generations as long as they have no busy lanes. The newest one stays.
-local function end_empty_generations(endpoint)
-  local list = generations_of(endpoint)
+function Generations.end_empty(endpoint)
+  local list = Generations.of(endpoint)
   while #list > 1 and list[1].busy == 0 do
     local ended = table.remove(list, 1)
     local before = call('HGET', endpoint.key, 'ended_generations') or ''
@@ -75,12 +76,12 @@ end
 
 -- Counts a lane that became busy (1) or idle (-1). When the last lane of the oldest generation becomes idle, that
 -- generation ends.
-local function count_busy_lane(lane, change)
+function Generations.count_busy_lane(lane, change)
   local endpoint = lane.endpoint
-  local list, number = generations_of(endpoint), generation_of(lane)
+  local list, number = Generations.of(endpoint), Generations.number_of(lane)
   for i = 1, #list do
     if list[i].number == number then list[i].busy = list[i].busy + change end
   end
-  end_empty_generations(endpoint)
-  save_generations(endpoint)
+  Generations.end_empty(endpoint)
+  Generations.save(endpoint)
 end

@@ -6,7 +6,7 @@
 local function lanes_by_generation(endpoint)
   local by_number = {}
   for _, lane in ipairs(endpoint.lanes) do
-    local number = generation_of(lane)
+    local number = Generations.number_of(lane)
     by_number[number] = by_number[number] or {}
     table.insert(by_number[number], lane)
   end

@@ -22,7 +22,9 @@ local function set_state(lane, state, due_ms)
   if lane.waiting_events == 0 then lane.waiting_bytes = 0 end
   local was_idle = lane.state == IDLE
   lane.state, lane.due_ms, lane.changed = state, due_ms or state == HELD and now or 0, true
-  if was_idle ~= (state == IDLE) and lane.endpoint.generations > 1 then count_busy_lane(lane, was_idle and 1 or -1) end
+  if was_idle ~= (state == IDLE) and lane.endpoint.generations > 1 then
+    Generations.count_busy_lane(lane, was_idle and 1 or -1)
+  end
 end
 
 -- Moves a lane to a pool. Returns whether it was in the other one.

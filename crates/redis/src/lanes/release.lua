@@ -8,8 +8,8 @@ local function release_lanes(endpoint, is_newly_enabled)
   load_all_lanes(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     local is_waiting = (lane.state == WAITING or lane.state == WAITING_WITH_TOKEN) and lane.due_ms > now
-    local is_released = lane.state == HELD and not waits_for_prober(lane) or is_waiting and is_newly_enabled
-    if is_oldest(lane) and is_released then make_ready(lane) end
+    local is_released = lane.state == HELD and not Health.waits_for_prober(lane) or is_waiting and is_newly_enabled
+    if Generations.is_oldest(lane) and is_released then make_ready(lane) end
   end
 end
 
@@ -17,10 +17,10 @@ end
 -- were told to wait at the same time follow when it has delivered.
 local function end_pause(endpoint)
   if endpoint.is_enabled == 0 or endpoint.is_restricted == 0 then return end
-  local health = health_of(endpoint)
+  local health = Health.of(endpoint)
   if health.is_probing == 0 or health.not_before_ms <= now then return end
   health.not_before_ms = 0
-  save_health(endpoint)
+  Health.save(endpoint)
   load_all_lanes(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     local waits = lane.state == WAITING and lane.due_ms > now
@@ -35,7 +35,7 @@ end
 local function save_and_release()
   for i = 1, #endpoints do
     if endpoints[i].has_new_oldest then release_lanes(endpoints[i]) end
-    choose_prober(endpoints[i])
+    Health.choose_prober(endpoints[i])
   end
   save()
 end

@@ -95,7 +95,7 @@ local function claim(lane, request)
   if not is_free and not is_repeat then return claim_reply{result = CLAIM_UNAVAILABLE} end
   local retry_at_ms = scheduled_retry(lane)
   local is_early = retry_at_ms > now and wants_head(config_of(endpoint), lane)
-  local step, due_ms = admit(lane, not is_early, is_repeat)
+  local step, due_ms = Health.admit(lane, not is_early, is_repeat)
   if step == STEP_HELD then return claim_reply{result = CLAIM_HELD} end
   if step == STEP_NEXT and is_early then
     step, due_ms = STEP_WAITING, retry_at_ms

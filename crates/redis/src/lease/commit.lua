@@ -7,4 +7,4 @@
 --@keys endpoint key log
 --@keys lane queue kept
 --@include lease/outcomes lease/successes
-return commit_all({delivery = record_delivery, skip = record_skip})
+return Outcomes.commit_all({delivery = Successes.record_delivery, skip = Successes.record_skip})

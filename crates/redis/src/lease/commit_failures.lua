@@ -27,13 +27,13 @@ local function with_consequence(record_class, consequence_of)
   end
 end
 
-return commit_all({
-  delivery = record_delivery,
-  skip = record_skip,
-  recovery = with_consequence(record_recovery, consequence_of_try),
-  failed_recovery = with_consequence(record_failed_recovery, consequence_of_try),
-  split = record_split,
-  late_failure = with_consequence(record_late_failure, consequence_of_failure),
-  excused_failure = record_excused_failure,
-  failure = with_consequence(record_failure, consequence_of_failure),
+return Outcomes.commit_all({
+  delivery = Successes.record_delivery,
+  skip = Successes.record_skip,
+  recovery = with_consequence(Failures.record_recovery, consequence_of_try),
+  failed_recovery = with_consequence(Failures.record_failed_recovery, consequence_of_try),
+  split = Failures.record_split,
+  late_failure = with_consequence(Failures.record_late_failure, consequence_of_failure),
+  excused_failure = Failures.record_excused_failure,
+  failure = with_consequence(Failures.record_failure, consequence_of_failure),
 })

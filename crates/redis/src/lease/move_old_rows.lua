@@ -6,5 +6,5 @@
 --@keys endpoint key log log_failures log_summaries
 --@include scripts/frame logs/old_rows
 for i = 1, #endpoints do
-  if exists(endpoints[i]) then move_old_rows(endpoints[i]) end
+  if exists(endpoints[i]) then OldRows.move(endpoints[i]) end
 end

@@ -14,8 +14,9 @@
 --@include lease/lease logs/attempts_log lanes/release lease/batch_size lease/followers health/outage lease/next_events
 --@constants KEPT_EXCUSED
 --@records commit_request commit_result step outcome batch
+local Outcomes = {}
 
-local function classify(lane, request)
+function Outcomes.classify(lane, request)
   local is_same_epoch = request.enable_epoch == lane.endpoint.enable_epoch
   local is_delivered = request.outcome == OUTCOME_DELIVERED
   if request.outcome == OUTCOME_SKIPPED then return 'skip' end
@@ -24,14 +25,14 @@ local function classify(lane, request)
   if is_delivered then return 'delivery' end
   if request.batch and request.batch.is_split == 1 then return 'split' end
   if not is_same_epoch then return 'late_failure' end
-  if is_excused(lane, request) then return 'excused_failure' end
+  if Outage.is_excused(lane, request) then return 'excused_failure' end
   return 'failure'
 end
 
 -- Lets a lane wait for the retry of its head. While the endpoint is failing, only its prober and witness do so. Returns
 -- the step.
-local function await_retry(lane, retry_at_ms)
-  if is_after_prober(lane) then
+function Outcomes.await_retry(lane, retry_at_ms)
+  if Health.is_after_prober(lane) then
     set_state(lane, HELD)
     return STEP_HELD
   end
@@ -41,12 +42,12 @@ end
 
 -- Decides how a lane continues whose attempt is over and that does not wait for a retry. Returns the step, and when the lane
 -- is due if it waits.
-local function continue_lane(lane, token, wants_next)
+function Outcomes.continue_lane(lane, token, wants_next)
   if lane.waiting_events == 0 then
     set_state(lane, IDLE)
     return STEP_IDLE
   end
-  local step, due_ms = admit(lane, wants_next)
+  local step, due_ms = Health.admit(lane, wants_next)
   if step ~= STEP_NEXT then return step, due_ms end
   if wants_next then
     lease_head(lane, token, seq_of(waiting_metadata(lane, 0)), true)
@@ -59,7 +60,7 @@ end
 local LOST, GONE = make_commit_result(STEP_LOST, 0, 0, 0, 0), make_commit_result(STEP_GONE, 0, 0, 0, 0)
 
 -- Returns the result of the lane's last commit again. If that was a lease of the next event, the lease is renewed.
-local function repeat_result(lane, token)
+function Outcomes.repeat_result(lane, token)
   local last_result = string.sub(lane.last_commit, #lane.attempt + 1)
   local result = read_commit_result(last_result)
   if result.step ~= STEP_NEXT then return last_result end
@@ -80,7 +81,7 @@ local function repeat_result(lane, token)
     return pack_commit_result(result)
   end
   -- The lane already has the token for its next attempt.
-  local step, due_ms = admit(lane, true, true)
+  local step, due_ms = Health.admit(lane, true, true)
   if step == STEP_NEXT then
     lease_head(lane, token, seq_of(head))
     return last_result .. lease_of(lane)
@@ -91,7 +92,7 @@ local function repeat_result(lane, token)
 end
 
 -- Takes out of the row what was erased during the attempt, although the worker had it.
-local function forget_erased(lane, request)
+function Outcomes.forget_erased(lane, request)
   if not may_have_missed_erasure(lane) then return end
   if request.body_bytes > 0 and is_erased(read_metadata(waiting_metadata(lane, 0))) then
     request.row, request.body_bytes = without_contact(request.row), 0
@@ -100,7 +101,7 @@ local function forget_erased(lane, request)
 end
 
 -- Adds the rows of a request to the attempts log. Returns whether it has too many.
-local function log_rows(endpoint, request, next_attempt_ms)
+function Outcomes.log_rows(endpoint, request, next_attempt_ms)
   local is_skipped, batch = request.outcome == OUTCOME_SKIPPED, request.batch
   local has_old_rows = log_attempt(endpoint, request.ended_ms, next_attempt_ms, request.row, is_skipped)
   if request.outcome ~= OUTCOME_DELIVERED or not batch or batch.followers == 0 then return has_old_rows end
@@ -108,11 +109,11 @@ local function log_rows(endpoint, request, next_attempt_ms)
 end
 
 -- Records the outcome of the current attempt with the function of its class, and continues the lane.
-local function record(lane, request, record_class)
+function Outcomes.record(lane, request, record_class)
   -- A lane can be held during its attempt. From now on, it is no longer one of those that wait for the prober.
   if lane.state == HELD then set_state(lane, READY) end
   local previous_pool, is_before_erasure = lane.pool, may_have_missed_erasure(lane)
-  forget_erased(lane, request)
+  Outcomes.forget_erased(lane, request)
   if request.batch then record_batch(lane, request.batch) end
   lane.followers = 0
 
@@ -121,11 +122,11 @@ local function record(lane, request, record_class)
   local step, due_ms
   local next_attempt_ms = 0
   if effect.retry_at_ms and not effect.is_unwanted then
-    step = await_retry(lane, effect.retry_at_ms)
+    step = Outcomes.await_retry(lane, effect.retry_at_ms)
     next_attempt_ms = effect.retry_at_ms
   else
     local may_continue = lane.pool == previous_pool and not effect.is_unwanted and not is_before_erasure
-    step, due_ms = continue_lane(lane, token_of(request.attempt), request.wants_next == 1 and may_continue)
+    step, due_ms = Outcomes.continue_lane(lane, token_of(request.attempt), request.wants_next == 1 and may_continue)
   end
   if step ~= STEP_NEXT then end_lease(lane) end
   local is_dropped = effect.is_dropped and 1 or effect.is_excused and KEPT_EXCUSED or 0
@@ -133,28 +134,28 @@ local function record(lane, request, record_class)
     effect.is_recovered and 1 or 0, effect.retry_at_ms or due_ms or 0)
   lane.last_commit = request.attempt .. result
   if step == STEP_NEXT then result = result .. lease_of(lane) end
-  return result, log_rows(lane.endpoint, request, next_attempt_ms)
+  return result, Outcomes.log_rows(lane.endpoint, request, next_attempt_ms)
 end
 
-local function commit(lane, request, classes)
+function Outcomes.commit(lane, request, classes)
   if not exists(lane.endpoint) then return GONE end
   -- An attempt begins with its fencing token, so this also refuses those who no longer hold the lease.
   if lane.attempt ~= request.attempt then
     local is_repeat = string.sub(lane.last_commit, 1, #lane.attempt) == request.attempt
-    return is_repeat and repeat_result(lane, token_of(request.attempt)) or LOST
+    return is_repeat and Outcomes.repeat_result(lane, token_of(request.attempt)) or LOST
   end
   if not is_complete(lane) then
     repair_missing_head(lane)
     return LOST
   end
   if request.batch and request.batch.followers > lane.followers then return LOST end
-  local record_class = classes[classify(lane, request)]
+  local record_class = classes[Outcomes.classify(lane, request)]
   if not record_class then return '' end
-  return record(lane, request, record_class)
+  return Outcomes.record(lane, request, record_class)
 end
 
 -- `classes` has the function of each class that the script has the keys for. Other outcomes get an empty result.
-local function commit_all(classes)
+function Outcomes.commit_all(classes)
   local results, long_logs, events_to_read = {}, {}, {}
   for i, outcome in ipairs(args.outcomes) do
     local request = read_commit_request(outcome.request)
@@ -164,12 +165,12 @@ local function commit_all(classes)
       request.batch.rows = outcome.batch.rows
     end
     if policy.may_hold == 0 then request.holds = 0 end
-    local result, has_old_rows = commit(lanes[i], request, classes)
+    local result, has_old_rows = Outcomes.commit(lanes[i], request, classes)
     results[i] = result
     -- A longer result has a lease.
     events_to_read[i] = #result > #LOST and request.events_to_read or 0
     -- The next outcome may be that of another lane of the same endpoint.
-    if i < #lanes then choose_prober(lanes[i].endpoint) end
+    if i < #lanes then Health.choose_prober(lanes[i].endpoint) end
     if has_old_rows then long_logs[#long_logs + 1] = i end
   end
   save_and_release()

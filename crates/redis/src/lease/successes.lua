@@ -1,8 +1,9 @@
 -- Records the classes of outcomes after which the head leaves its lane in good order. See `outcomes`.
 --@include logs/statistics lanes/release lanes/delivered lease/followers
+local Successes = {}
 
 -- The head is delivered or skipped, and so are its followers. These events stay in the list as kept payloads.
-local function finish_events(lane, events, body_bytes)
+function Successes.finish_events(lane, events, body_bytes)
   count_waiting(lane.endpoint, -events)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - events, math.max(0, lane.waiting_bytes - body_bytes)
   lane.kept_events, lane.attempt, lane.is_tried = lane.kept_events + events, NO_ATTEMPT, 0
@@ -13,10 +14,10 @@ local function finish_events(lane, events, body_bytes)
 end
 
 -- The prober or the witness has delivered its event. The other lanes continue one after another.
-local function end_probing(endpoint)
-  dismiss_witness(endpoint)
+function Successes.end_probing(endpoint)
+  Health.dismiss_witness(endpoint)
   endpoint.health.is_probing, endpoint.health.prober, endpoint.health.not_before_ms = 0, '', 0
-  for position, lane in ipairs(lanes_in_order_of_waiting(endpoint)) do
+  for position, lane in ipairs(Health.lanes_in_order_of_waiting(endpoint)) do
     local due_ms = now + math.floor((position - 1) * 1000 / LANES_PER_SECOND)
     end_lease(lane)
     set_state(lane, due_ms > now and WAITING or READY, due_ms)
@@ -24,58 +25,58 @@ local function end_probing(endpoint)
 end
 
 -- Counts a delivery in a gentle start.
-local function speed_up(health)
+function Successes.speed_up(health)
   if health.start_pace == 0 or now < health.steady_until_ms then return end
   health.start_delivered = health.start_delivered + 1
   if health.start_delivered >= health.start_pace then
     health.start_pace, health.start_delivered = health.start_pace * 2, 0
   end
   if health.start_pace >= FULL_PACE or math.floor(1000000 / health.start_pace) <= health.interval_us then
-    end_start(health)
+    Health.end_start(health)
   end
 end
 
 -- Moves the head and its followers to the kept payloads, and counts those that were sent.
-local function finish_delivered(lane, request)
+function Successes.finish_delivered(lane, request)
   local batch = request.batch
   set_pool(lane, HEALTHY)
   if batch then
     if lane.state ~= LEASED then forget_erased_followers(lane, batch) end
     lane.delivered_below = batch.last_seq + 1
-    finish_events(lane, 1 + batch.followers, request.body_bytes + batch.follower_bytes)
+    Successes.finish_events(lane, 1 + batch.followers, request.body_bytes + batch.follower_bytes)
   else
     lane.delivered_below = read_attempt(request.attempt).seq + 1
-    finish_events(lane, 1, request.body_bytes)
+    Successes.finish_events(lane, 1, request.body_bytes)
   end
   count_attempt(lane, request.duration_bucket, false, false, batch and batch.events)
 end
 
-local function record_delivery(lane, request)
+function Successes.record_delivery(lane, request)
   local endpoint = lane.endpoint
-  finish_delivered(lane, request)
+  Successes.finish_delivered(lane, request)
   if endpoint.is_restricted == 1 then
-    local health = health_of(endpoint)
+    local health = Health.of(endpoint)
     health.awaits_delivery = 0
-    if health.is_probing == 1 and not waits_for_prober(lane) then end_probing(endpoint) end
-    local interval_us = token_interval_us(health)
-    speed_up(health)
-    renew_tokens(endpoint, interval_us)
-    end_start_if_empty(endpoint)
-    save_health(endpoint)
+    if health.is_probing == 1 and not Health.waits_for_prober(lane) then Successes.end_probing(endpoint) end
+    local interval_us = Health.token_interval_us(health)
+    Successes.speed_up(health)
+    Health.renew_tokens(endpoint, interval_us)
+    Health.end_start_if_empty(endpoint)
+    Health.save(endpoint)
   end
   return {}
 end
 
 -- The lane stays in its pool, and its token is returned.
-local function record_skip(lane, request)
+function Successes.record_skip(lane, request)
   local endpoint = lane.endpoint
   lane.delivered_below = delivered_below(lane)
-  finish_events(lane, 1, request.body_bytes)
+  Successes.finish_events(lane, 1, request.body_bytes)
   if endpoint.is_restricted == 1 then
-    local health = health_of(endpoint)
-    health.taken_until_us = math.max(0, health.taken_until_us - token_interval_us(health))
-    end_start_if_empty(endpoint)
-    save_health(endpoint)
+    local health = Health.of(endpoint)
+    health.taken_until_us = math.max(0, health.taken_until_us - Health.token_interval_us(health))
+    Health.end_start_if_empty(endpoint)
+    Health.save(endpoint)
   end
   return {}
 end

@@ -3,33 +3,38 @@
 --@include logs/attempts_log logs/packed_summary scripts/chunks
 --@records numbered_row
 --@constants NUMBERED_ROW_SEQ NUMBERED_ROW_ENDED_MS
+local OldRows = {}
 
-local function row_number(row) return (is_packed(row) and read_summary(row) or read_numbered_row(row)).number end
+function OldRows.row_number(row)
+  return (PackedSummary.is_packed(row) and read_summary(row) or read_numbered_row(row)).number
+end
 
-local function row_seq(row) return is_packed(row) and read_summary(row).seq or tonumber(string.match(row, NUMBERED_ROW_SEQ)) end
+function OldRows.row_seq(row)
+  return PackedSummary.is_packed(row) and read_summary(row).seq or tonumber(string.match(row, NUMBERED_ROW_SEQ))
+end
 
-local function row_ended_ms(row)
-  return is_packed(row) and read_summary(row).ended_ms or tonumber(string.match(row, NUMBERED_ROW_ENDED_MS))
+function OldRows.row_ended_ms(row)
+  return PackedSummary.is_packed(row) and read_summary(row).ended_ms or tonumber(string.match(row, NUMBERED_ROW_ENDED_MS))
 end
 
 -- Returns how many old rows of a list have a number below `number`.
-local function count_rows_before(list, number)
+function OldRows.count_rows_before(list, number)
   local low, high = 0, call('LLEN', list)
   while low < high do
     local middle = math.floor((low + high) / 2)
-    if row_number(call('LINDEX', list, middle)) < number then low = middle + 1 else high = middle end
+    if OldRows.row_number(call('LINDEX', list, middle)) < number then low = middle + 1 else high = middle end
   end
   return low
 end
 
 -- Deletes the oldest elements of a list beyond `count`.
-local function keep_newest(list, count)
+function OldRows.keep_newest(list, count)
   if count == 0 then call('DEL', list) else call('LTRIM', list, -count, -1) end
 end
 
 -- Removes the oldest recent rows, and adds the failed attempts among them to `log_failures`. Returns the other rows, and
 -- their numbers.
-local function take_oldest_rows(endpoint, count)
+function OldRows.take_oldest_rows(endpoint, count)
   if count == 0 then return {}, {} end
   local removed = tonumber(call('HGET', endpoint.key, 'log_removed') or 0)
   local rows, failures, others, numbers = call('LRANGE', endpoint.log, 0, count - 1), {}, {}, {}
@@ -47,20 +52,20 @@ local function take_oldest_rows(endpoint, count)
   return others, numbers
 end
 
-local function make_rows_old(endpoint, count)
-  local rows, numbers = take_oldest_rows(endpoint, count)
+function OldRows.make_rows_old(endpoint, count)
+  local rows, numbers = OldRows.take_oldest_rows(endpoint, count)
   for i = 1, #rows do
-    rows[i] = policy.packs_summaries == 1 and packed_summary(endpoint, numbers[i], rows[i])
+    rows[i] = policy.packs_summaries == 1 and PackedSummary.of(endpoint, numbers[i], rows[i])
       or make_numbered_row(numbers[i], summary_of(rows[i]))
   end
   call_with_all('RPUSH', endpoint.log_summaries, rows)
 end
 
 -- Moves the rows beyond the limit, so that the log has exactly the rows that it should have.
-local function move_old_rows(endpoint)
+function OldRows.move(endpoint)
   local excess = call('LLEN', endpoint.log) - policy.log_attempts
   if excess <= 0 then return end
-  make_rows_old(endpoint, excess)
-  keep_newest(endpoint.log_failures, policy.log_attempts)
-  keep_newest(endpoint.log_summaries, policy.log_events)
+  OldRows.make_rows_old(endpoint, excess)
+  OldRows.keep_newest(endpoint.log_failures, policy.log_attempts)
+  OldRows.keep_newest(endpoint.log_summaries, policy.log_events)
 end

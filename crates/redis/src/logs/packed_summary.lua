@@ -6,35 +6,39 @@
 --@include scripts/policy
 --@records summary summary_batch
 --@constants ROW_FIELDS SUMMARY_PACKED SUMMARY_RESENT SUMMARY_UUID SUMMARY_BATCH BATCH_WORD ABSENT
+local PackedSummary = {}
+
 local TYPES_MAX = 256
 
-local function is_packed(row) return string.byte(row) >= SUMMARY_PACKED end
+function PackedSummary.is_packed(row) return string.byte(row) >= SUMMARY_PACKED end
 
-local function log_types(endpoint) return call('HGET', endpoint.key, 'log_types') or '' end
+function PackedSummary.log_types(endpoint) return call('HGET', endpoint.key, 'log_types') or '' end
 
 -- Returns the position of an event type in `log_types`, or nil if it is not there and has no room.
-local function type_number(endpoint, event_type)
+function PackedSummary.type_number(endpoint, event_type)
   local types = endpoint.types
   if not types then
     types = {count = 0, numbers = {}}
-    for name in string.gmatch(log_types(endpoint), '%S+') do types.numbers[name], types.count = types.count, types.count + 1 end
+    for name in string.gmatch(PackedSummary.log_types(endpoint), '%S+') do
+      types.numbers[name], types.count = types.count, types.count + 1
+    end
     endpoint.types = types
   end
   if not types.numbers[event_type] and types.count < TYPES_MAX then
     types.numbers[event_type], types.count = types.count, types.count + 1
-    call('HSET', endpoint.key, 'log_types', log_types(endpoint) .. event_type .. ' ')
+    call('HSET', endpoint.key, 'log_types', PackedSummary.log_types(endpoint) .. event_type .. ' ')
   end
   return types.numbers[event_type]
 end
 
 -- Returns the halves of a contact's hash.
-local function contact_halves(contact)
+function PackedSummary.contact_halves(contact)
   if contact == ABSENT then return 0, 0 end
   return tonumber(string.sub(contact, 1, 8), 16), tonumber(string.sub(contact, 9), 16)
 end
 
 -- Returns the bytes of a UUID in lower case, or nil for any other id.
-local function uuid_bytes(id)
+function PackedSummary.uuid_bytes(id)
   if #id ~= 36 then return nil end
   local a, b, c, d, e = string.match(id, '^([%da-f]+)%-([%da-f]+)%-([%da-f]+)%-([%da-f]+)%-([%da-f]+)$')
   if not a or #a ~= 8 or #b ~= 4 or #c ~= 4 or #d ~= 4 then return nil end
@@ -44,7 +48,7 @@ end
 -- Returns the record `summary_batch` for what is behind the fields of a row. It is empty if nothing is, and nil for the words
 -- of a later release.
 local packed_batches = {[''] = ''}
-local function packed_batch(behind)
+function PackedSummary.packed_batch(behind)
   if not packed_batches[behind] then
     local high, low, events = string.match(behind, BATCH_WORD)
     packed_batches[behind] = high and make_summary_batch(tonumber(high, 16), tonumber(low, 16), events)
@@ -53,15 +57,15 @@ local function packed_batch(behind)
 end
 
 -- Returns the packed summary of a row, or nil if it is not about a delivery or does not fit.
-local function packed_summary(endpoint, number, row)
+function PackedSummary.of(endpoint, number, row)
   local ended_ms, retry_at_ms, seq, outcome, status, attempt, duration_ms, resent, contact, event_type, id, behind =
     string.match(row, ROW_FIELDS)
-  local batch = outcome == 'delivered' and packed_batch(behind)
+  local batch = outcome == 'delivered' and PackedSummary.packed_batch(behind)
   local fits = batch and retry_at_ms == '0' and number < 2 ^ 40 and #seq <= 12
     and #attempt <= 2 and #duration_ms <= 4 and contact ~= '0000000000000000'
-  event_type = fits and type_number(endpoint, event_type)
+  event_type = fits and PackedSummary.type_number(endpoint, event_type)
   if not event_type then return nil end
-  local uuid, high, low = uuid_bytes(id), contact_halves(contact)
+  local uuid, high, low = PackedSummary.uuid_bytes(id), PackedSummary.contact_halves(contact)
   local flags = SUMMARY_PACKED + (resent == '1' and SUMMARY_RESENT or 0) + (uuid and SUMMARY_UUID or 0)
     + (batch ~= '' and SUMMARY_BATCH or 0)
   return make_summary(flags, number, seq, ended_ms, status, attempt, duration_ms, event_type, high, low)
@@ -69,9 +73,9 @@ local function packed_summary(endpoint, number, row)
 end
 
 -- Returns a packed summary without its contact, or nil if it has another one.
-local function packed_without(row, contact)
+function PackedSummary.without(row, contact)
   local summary, id_at = read_summary(row)
-  local high, low = contact_halves(contact)
+  local high, low = PackedSummary.contact_halves(contact)
   if summary.contact_high ~= high or summary.contact_low ~= low or high + low == 0 then return nil end
   summary.contact_high, summary.contact_low = 0, 0
   return pack_summary(summary) .. string.sub(row, id_at)

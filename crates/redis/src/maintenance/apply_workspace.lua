@@ -9,7 +9,7 @@
 local endpoint = endpoints[1]
 if exists(endpoint) then
   if args.releases_lanes then release_lanes(endpoint) end
-  if health_of(endpoint).has_own_rate == 0 then set_rate(endpoint) end
+  if Health.of(endpoint).has_own_rate == 0 then set_rate(endpoint) end
   save()
 end
 call('SREM', endpoint.workspace.partition.releasing, endpoint_path(endpoint))

@@ -14,8 +14,8 @@ local function cut_deliveries()
   local summaries = call('LLEN', endpoint.log_summaries)
   local kept = math.floor((spare_recent + summaries) / 2)
   local kept_recent = math.min(kept, spare_recent)
-  keep_newest(endpoint.log_summaries, kept - kept_recent)
-  return summaries - (kept - kept_recent) + #take_oldest_rows(endpoint, spare_recent - kept_recent)
+  OldRows.keep_newest(endpoint.log_summaries, kept - kept_recent)
+  return summaries - (kept - kept_recent) + #OldRows.take_oldest_rows(endpoint, spare_recent - kept_recent)
 end
 
 -- Returns how many rows were deleted.
@@ -23,7 +23,7 @@ local function cut_failures(list)
   local count = call('LLEN', list)
   if count <= ROWS_FLOOR then return 0 end
   local kept = math.max(ROWS_FLOOR, math.floor(count / 2))
-  keep_newest(list, kept)
+  OldRows.keep_newest(list, kept)
   return count - kept
 end
 
@@ -40,8 +40,8 @@ local function cut_payloads(lane)
   return math.ceil(visible / 2)
 end
 
-move_old_rows(endpoint)
-local before, payloads = footprint_of(endpoint), 0
+OldRows.move(endpoint)
+local before, payloads = Footprint.of(endpoint), 0
 local rows
 if args.cuts_failures then
   rows = cut_failures(endpoint.log_failures) + cut_failures(endpoint.drops)
@@ -54,4 +54,4 @@ else
 end
 if rows + payloads > 0 then call('HSET', endpoint.key, 'history_cut_ms', now_text) end
 save()
-return history_cut_reply{rows = rows, payloads = payloads, before = before, left = footprint_of(endpoint)}
+return history_cut_reply{rows = rows, payloads = payloads, before = before, left = Footprint.of(endpoint)}

@@ -4,10 +4,10 @@
 
 -- Keeps how far a lane has delivered, for the dropped events that outlast it.
 local function remember_delivered(lane)
-  local list = dropped_list(lane.endpoint)
+  local list = DroppedList.of(lane.endpoint)
   if list.events == 0 then return end
   list.delivered_below = math.max(list.delivered_below, delivered_below(lane))
-  save_dropped_list(lane.endpoint)
+  DroppedList.save(lane.endpoint)
 end
 
 -- Deletes the lanes of generations that have ended, once their last commits can no longer be repeated and newer lanes
@@ -18,7 +18,7 @@ local function delete_ended_lanes(endpoint)
   local kept_by_generation, left = {}, {}
   local needed_payloads = endpoint.workspace.deletes_payloads and 0 or policy.log_payloads
   for _, lane in ipairs(endpoint.lanes) do
-    local number = generation_of(lane)
+    local number = Generations.number_of(lane)
     local kept = math.min(lane.kept_events + call('LLEN', lane.kept) / 2, policy.log_payloads)
     kept_by_generation[number] = (kept_by_generation[number] or 0) + kept
   end
@@ -29,7 +29,7 @@ local function delete_ended_lanes(endpoint)
     end
     if generation.ended_ms + policy.lease_ms <= now and newer_payloads >= needed_payloads then
       for _, lane in ipairs(endpoint.lanes) do
-        if generation_of(lane) == generation.number then
+        if Generations.number_of(lane) == generation.number then
           remember_delivered(lane)
           delete_oldest(endpoint, lane.queue, lane.kept_events)
           delete_oldest(endpoint, lane.kept, call('LLEN', lane.kept) / 2)

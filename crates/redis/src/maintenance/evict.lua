@@ -8,9 +8,9 @@
 --@include dropped/limits memory_pressure/behind scripts/all_lanes
 --@constants EVICTION_WARNING_PREFIX
 local endpoint = endpoints[1]
-local may_lose = args.only_borrowed or is_inactive(endpoint) or args.includes_behind and is_behind_or_postponed(endpoint)
+local may_lose = args.only_borrowed or is_inactive(endpoint) or args.includes_behind and Behind.is_behind_or_postponed(endpoint)
 if not may_lose then return trim_reply{} end
-local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
+local list, events = DroppedList.of(endpoint), sum_backlog(endpoint.lanes)
 local limited = limited_lanes(endpoint)
 local gone_before, bytes_before = list.gone, stored_bytes(endpoint, limited)
 endpoint.is_evicted = true
@@ -22,8 +22,8 @@ if args.bytes > 0 and stored_bytes(endpoint, limited) == bytes_before then
   end
 end
 if sum_backlog(endpoint.lanes) < events then call('HDEL', endpoint.key, 'readings') end
-if list.gone > gone_before and may_warn(list.eviction_warned_ms) then
+if list.gone > gone_before and DropWarnings.may_warn(list.eviction_warned_ms) then
   list.eviction_warned_ms = now
-  record_drop_warning(endpoint, EVICTION_WARNING_PREFIX, 'dropped', '')
+  DropWarnings.record(endpoint, EVICTION_WARNING_PREFIX, 'dropped', '')
 end
 return reply

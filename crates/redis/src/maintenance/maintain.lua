@@ -20,7 +20,7 @@ local DISCARD_STALLED_MS = 5000
 local function repair_lanes(endpoint)
   if not may_send(endpoint) then return end
   for _, lane in ipairs(endpoint.lanes) do
-    if is_oldest(lane) and not (lane.state == HELD and waits_for_prober(lane)) then
+    if Generations.is_oldest(lane) and not (lane.state == HELD and Health.waits_for_prober(lane)) then
       if lane.state == HELD or lane.state == IDLE and call('LLEN', lane.queue) > 2 * lane.kept_events then
         if not is_complete(lane) then recount(lane) end
         make_ready(lane)
@@ -34,7 +34,7 @@ end
 -- Whether events wait because of the endpoint's rate or a gentle start.
 local function is_paced(endpoint, events)
   if endpoint.is_restricted == 0 or events == 0 or not may_send(endpoint) then return false end
-  local health = health_of(endpoint)
+  local health = Health.of(endpoint)
   local next_token_us = health.taken_until_us - (math.max(health.burst, 1) - 1) * health.interval_us
   return health.is_probing == 0 and (health.start_pace > 0 or health.interval_us > 0 and next_token_us > now * 1000)
 end
@@ -61,10 +61,10 @@ local function may_head_expire(lane) return not is_leased(lane) and (lane.is_tri
 
 -- Plans the visits for the waiting and the dropped events. Healthy lanes change without a request, so they are watched.
 local function plan_for_events(endpoint)
-  local list = dropped_list(endpoint)
+  local list = DroppedList.of(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if lane.waiting_events > 0 and not is_stuck(lane) then plan(endpoint, now) end
-    local first = lane.waiting_events > 0 and clock.may_expire and first_droppable(lane, may_head_expire)
+    local first = lane.waiting_events > 0 and clock.may_expire and Dropped.first_droppable(lane, may_head_expire)
     if first then plan(endpoint, math.max(first.at_ms, list.restored_ms) + policy.backlog_age_ms) end
   end
   if clock.may_expire and policy.may_hold == 1 and list.unwarned_since_ms > 0 then
@@ -86,64 +86,65 @@ local function warn_of_expiry(endpoint)
   end
   call('HSET', endpoint.key, 'warned_certificate', certificate)
   local id = 'certificate-' .. endpoint_id(endpoint) .. '-' .. expiry.fingerprint
-  record_notice(id, 'endpoint.warning', endpoint, '', 'certificate', '', now_text)
+  Outbox.record_notice(id, 'endpoint.warning', endpoint, '', 'certificate', '', now_text)
   return true
 end
 
 -- Returns how many events were deleted from the full dropped list since the last visit.
 local function take_overflowed(endpoint)
-  local list = dropped_list(endpoint)
+  local list = DroppedList.of(endpoint)
   local count = list.overflowed
   list.overflowed = 0
-  if count > 0 then save_dropped_list(endpoint) end
+  if count > 0 then DroppedList.save(endpoint) end
   return count
 end
 
 local function maintain(endpoint)
   if not exists(endpoint) then forget_visits(endpoint.workspace.partition, endpoint_path(endpoint)) end
   -- An endpoint whose lanes have changed is left to the next pass.
-  if refusal_of(endpoint) then return nil end
+  if Generations.refusal_of(endpoint) then return nil end
   -- The plan that follows replaces all requests.
   endpoint.is_visit_requested = true
   -- `save_and_release` needs this record, and must not be the first to find it damaged.
-  if endpoint.is_restricted == 1 then health_of(endpoint) end
-  if shorten_waits(endpoint, clock) then clock.has_shortened_waits = true end
-  forget_later_times(endpoint)
-  resume_recovery(endpoint)
-  local list = dropped_list(endpoint)
+  if endpoint.is_restricted == 1 then Health.of(endpoint) end
+  if ClockSteps.shorten_waits(endpoint, clock) then clock.has_shortened_waits = true end
+  ClockSteps.forget_later_times(endpoint)
+  EndpointState.resume_recovery(endpoint)
+  local list = DroppedList.of(endpoint)
   local function is_expired(event)
     if not clock.may_expire then return false end
     if math.max(event.at_ms, list.restored_ms) + policy.backlog_age_ms > now then return false end
     -- Damage would lose the event, which can wait for the repair.
-    check_key_types(endpoint)
+    KeyTypes.check(endpoint)
     return true
   end
   if sum_backlog(endpoint.lanes) > 0 then
-    endpoint.expired_events = drop_oldest(endpoint.lanes, rest, 'backlog_age', true, is_expired, may_head_expire)
+    endpoint.expired_events = Dropped.drop_oldest(endpoint.lanes, rest, 'backlog_age', true, is_expired, may_head_expire)
     rest = rest - endpoint.expired_events
   else
     call('UNLINK', endpoint.resent)
   end
   repair_lanes(endpoint)
-  repair_dropped(endpoint)
+  Dropped.repair(endpoint)
   if clock.may_expire then
-    if list.events > 0 then delete_expired_dropped(endpoint) end
-    warn_of_expiring_drops(endpoint)
+    if list.events > 0 then Retention.delete_expired_dropped(endpoint) end
+    DropWarnings.warn_of_expiring_drops(endpoint)
   end
-  if list.gone > 0 and gone_events(endpoint) == 0 then
+  if list.gone > 0 and DroppedList.gone_events(endpoint) == 0 then
     list.gone, list.gone_seq = 0, 0
-    save_dropped_list(endpoint)
+    DroppedList.save(endpoint)
   end
   load_retention(endpoint.workspace)
-  delete_expired_rows(endpoint)
+  Retention.delete_expired_rows(endpoint)
   if endpoint.workspace.deletes_payloads then
-    for _, lane in ipairs(endpoint.lanes) do delete_payloads(lane) end
+    for _, lane in ipairs(endpoint.lanes) do Retention.delete_payloads(lane) end
   end
   delete_ended_lanes(endpoint)
   local events, bytes = sum_backlog(endpoint.lanes)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
-  local evictable = (is_inactive(endpoint) or is_behind_or_postponed(endpoint)) and bytes + dropped_list(endpoint).bytes or 0
+  local may_lose = is_inactive(endpoint) or Behind.is_behind_or_postponed(endpoint)
+  local evictable = may_lose and bytes + DroppedList.of(endpoint).bytes or 0
   local paced = is_paced(endpoint, events)
   local oldest_ms = oldest_event_ms(endpoint)
   rank(endpoint, events, oldest_ms, paced)
@@ -159,7 +160,7 @@ local function maintain(endpoint)
     has_stalled_discard = discard and math.abs(now - discard.step_ms) >= DISCARD_STALLED_MS,
     oldest_ms = oldest_ms, may_send = may_send(endpoint), evictable_bytes = evictable, is_paced = paced, is_warned = is_warned,
     overflowed = take_overflowed(endpoint),
-    footprint = footprint_of(endpoint), is_entitled = is_entitled(endpoint.workspace),
+    footprint = Footprint.of(endpoint), is_entitled = is_entitled(endpoint.workspace),
   }
 end
 
@@ -172,7 +173,7 @@ for i, endpoint in ipairs(endpoints) do
   else
     save_endpoint(endpoint)
     plan(endpoint, now)
-    state = wrong_key_type(endpoint) or type(state) == 'table' and state.err or tostring(state)
+    state = KeyTypes.first_wrong(endpoint) or type(state) == 'table' and state.err or tostring(state)
   end
   save_visit(endpoint)
   results[i] = visit_reply{dropped = endpoint.expired_events, state = state}

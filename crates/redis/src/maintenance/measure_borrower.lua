@@ -10,7 +10,7 @@ local endpoint = endpoints[1]
 local borrowers, path = endpoint.workspace.partition.borrowers, endpoint_path(endpoint)
 
 -- Relief must not wait for events that somebody has deleted.
-local is_corrected = is_dropped_readable(endpoint) and repair_dropped(endpoint)
+local is_corrected = DroppedList.is_readable(endpoint) and Dropped.repair(endpoint)
 for _, lane in ipairs(limited_lanes(endpoint)) do
   if not is_complete(lane) then
     recount(lane)

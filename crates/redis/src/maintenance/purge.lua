@@ -30,7 +30,7 @@ end
 while endpoint.shares_bodies == 1 and rest > 0 do
   local id = call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1]
   if not id then break end
-  local metadata = metadata_of_dropped(call('HGET', endpoint.dropped, id))
+  local metadata = DroppedList.metadata_of(call('HGET', endpoint.dropped, id))
   release_body(endpoint.workspace.partition, read_metadata(metadata).body_id)
   call('HDEL', endpoint.dropped, id)
   call('ZREM', endpoint.dropped_by_number, id)

@@ -7,10 +7,11 @@
 --@keys lane
 --@include memory_pressure/behind dropped/drop_warnings scripts/all_lanes
 local endpoint = endpoints[1]
-local list = dropped_list(endpoint)
-if not is_behind(endpoint) or not may_warn(list.behind_warned_ms) or not may_warn(list.eviction_warned_ms) then
+local list = DroppedList.of(endpoint)
+local may_warn = DropWarnings.may_warn(list.behind_warned_ms) and DropWarnings.may_warn(list.eviction_warned_ms)
+if not Behind.is_behind(endpoint) or not may_warn then
   return false
 end
 list.behind_warned_ms = now
-record_drop_warning(endpoint, 'behind-', 'behind', '')
+DropWarnings.record(endpoint, 'behind-', 'behind', '')
 return true

@@ -2,10 +2,11 @@
 --@include lanes/backlog logs/attempts_log
 --@records attempt postponement
 --@constants BEHIND_AFTER_US BEHIND_ROWS POSTPONEMENT_MS_MAX ROW_DURATION_MS
+local Behind = {}
 
 -- Returns the receiver's shortest time for an event in microseconds, and the most events in a request, from the last
 -- deliveries.
-local function best_delivery(endpoint)
+function Behind.best_delivery(endpoint)
   local rows = math.min(BEHIND_ROWS, policy.log_attempts)
   if rows == 0 then return 0, 1 end
   local receiver_us, per_request = math.huge, 1
@@ -20,28 +21,28 @@ local function best_delivery(endpoint)
   return receiver_us < math.huge and receiver_us or 0, per_request
 end
 
-local function can_be_behind(endpoint, events)
+function Behind.can_be_behind(endpoint, events)
   if policy.evict_behind == 0 or events == 0 or not may_send(endpoint) or is_inactive(endpoint) then return false end
   return true
 end
 
 -- An inactive endpoint is not behind. All of its lanes must be loaded.
-local function is_behind(endpoint)
+function Behind.is_behind(endpoint)
   local events, longest_lane, in_failing_lanes = sum_backlog(endpoint.lanes), 0, 0
-  if not can_be_behind(endpoint, events) then return false end
+  if not Behind.can_be_behind(endpoint, events) then return false end
   for _, lane in ipairs(endpoint.lanes) do
     longest_lane = math.max(longest_lane, lane.waiting_events)
     if lane.pool == SUSPECT then in_failing_lanes = in_failing_lanes + lane.waiting_events end
   end
-  local receiver_us, per_request = best_delivery(endpoint)
-  local interval_us = endpoint.is_restricted == 1 and health_of(endpoint).interval_us or 0
+  local receiver_us, per_request = Behind.best_delivery(endpoint)
+  local interval_us = endpoint.is_restricted == 1 and Health.of(endpoint).interval_us or 0
   local by_rate_us = math.floor(events / per_request) * interval_us
   return 2 * in_failing_lanes > events or math.max(longest_lane * receiver_us, by_rate_us) > BEHIND_AFTER_US
 end
 
 -- Whether an egress outage has lately postponed an event that is still the head of its lane.
-local function is_postponed(endpoint)
-  local text = can_be_behind(endpoint, (sum_backlog(endpoint.lanes))) and call('HGET', endpoint.key, 'postponed')
+function Behind.is_postponed(endpoint)
+  local text = Behind.can_be_behind(endpoint, (sum_backlog(endpoint.lanes))) and call('HGET', endpoint.key, 'postponed')
   local postponement = text and read_postponement(text)
   if not postponement or math.abs(now - postponement.at_ms) >= POSTPONEMENT_MS_MAX then return false end
   for _, lane in ipairs(endpoint.lanes) do
@@ -51,4 +52,4 @@ local function is_postponed(endpoint)
 end
 
 -- Whether an endpoint can lose events when the intake is about to stop, although it is not inactive.
-local function is_behind_or_postponed(endpoint) return is_behind(endpoint) or is_postponed(endpoint) end
+function Behind.is_behind_or_postponed(endpoint) return Behind.is_behind(endpoint) or Behind.is_postponed(endpoint) end

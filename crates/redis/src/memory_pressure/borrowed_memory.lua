@@ -9,7 +9,7 @@ local function waiting_at(limited, index)
   for _, lane in ipairs(limited) do
     local count = lane.waiting_events
     if index < count then
-      local first = 2 * (lane.kept_events + sampled_position(index, count))
+      local first = 2 * (lane.kept_events + Footprint.sampled_position(index, count))
       local elements = call('LRANGE', lane.queue, decimal(first), decimal(first + 1))
       return elements[1], #(elements[2] or '')
     end
@@ -19,10 +19,10 @@ end
 
 -- The same for the dropped list.
 local function dropped_at(endpoint, index)
-  if not is_dropped_readable(endpoint) then return nil end
+  if not DroppedList.is_readable(endpoint) then return nil end
   local id = call('ZRANGE', endpoint.dropped_by_number, index, index)[1]
   local entry = id and call('HGET', endpoint.dropped, id)
-  if entry then return metadata_of_dropped(entry), call('HSTRLEN', endpoint.dropped_bodies, id) end
+  if entry then return DroppedList.metadata_of(entry), call('HSTRLEN', endpoint.dropped_bodies, id) end
 end
 
 -- Returns the memory of events with this published size in total.
@@ -39,7 +39,7 @@ local function memory_of_events(endpoint, events, bytes, event_at)
     if metadata then
       local event = read_metadata(metadata)
       samples, read, overheads = samples + 1, read + stored, overheads + #metadata + ELEMENTS_BYTES
-      if event.body_id ~= NO_SHARED_BODY then stored = shared_bytes(endpoint, metadata) end
+      if event.body_id ~= NO_SHARED_BODY then stored = Footprint.shared_bytes(endpoint, metadata) end
       local weight = math.min(event.bytes, average)
       published, weights, ratios = published + event.bytes, weights + weight, ratios + weight * stored / math.max(1, event.bytes)
     end
@@ -54,7 +54,7 @@ end
 
 local function measure_borrower(endpoint, limited)
   local events, bytes = sum_backlog(limited)
-  local dropped = dropped_list(endpoint)
+  local dropped = DroppedList.of(endpoint)
   local memory = memory_of_events(endpoint, events, bytes, function(index) return waiting_at(limited, index) end)
     + memory_of_events(endpoint, dropped.events, dropped.bytes, function(index) return dropped_at(endpoint, index) end)
     + 3 * ENTRY_BYTES * dropped.events

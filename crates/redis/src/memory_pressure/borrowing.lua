@@ -19,7 +19,7 @@ end
 -- Returns the bytes of these lanes and of the dropped list.
 local function stored_bytes(endpoint, limited)
   local _, bytes = sum_backlog(limited)
-  return bytes + dropped_list(endpoint).bytes
+  return bytes + DroppedList.of(endpoint).bytes
 end
 
 local function exceeds_plain_limits(endpoint, limited)
@@ -35,11 +35,11 @@ local function limits_of(endpoint, lends)
 end
 
 local function borrower_record(endpoint)
-  local texts, list = {}, dropped_list(endpoint)
+  local texts, list = {}, DroppedList.of(endpoint)
   for i, lane in ipairs(endpoint.lanes) do
     texts[i] = make_measured_lane(lane.id, lane.kept_events, lane.waiting_events, lane.waiting_bytes)
   end
-  return make_borrower(0, endpoint.last_seq, stored_generations(endpoint), list.events, list.bytes, table.concat(texts, ','))
+  return make_borrower(0, endpoint.last_seq, Generations.stored(endpoint), list.events, list.bytes, table.concat(texts, ','))
 end
 
 local function borrow_if_needed(endpoint, limited, lends)

@@ -11,9 +11,10 @@
 --@records notice endpoint_notice outbox_member
 --@constants CHANNELS PEOPLE_CHANNELS AMQP_CHANNEL MAIL_CHANNEL OUTBOX_ENTRIES_SUPPRESS DROP_NOTICE_PERIOD_MS
 --@constants NOTICE_URL_PREFIX SUPPRESSED_NOTICES_FIELD BEHIND_WARNING_KIND
+local Outbox = {}
 
 -- Stores a notice, with the next number unless it has one. Returns its number.
-local function store_notice(id, kind, workspace, details, number)
+function Outbox.store_notice(id, kind, workspace, details, number)
   local partition = workspace.partition
   number = number or string.format('%016.0f', call('HINCRBY', partition.key, 'notices', 1))
   call('HSET', partition.notices, id, make_notice(number, kind, now, workspace_id(workspace), details))
@@ -21,7 +22,7 @@ local function store_notice(id, kind, workspace, details, number)
 end
 
 -- Puts a notice about an endpoint's state behind the previous one, if that is still to be published.
-local function queue_state_change(endpoint, member, due_ms)
+function Outbox.queue_state_change(endpoint, member, due_ms)
   local partition = endpoint.workspace.partition
   local score = call('ZSCORE', partition.outbox, member)
   if score == 'inf' then return end
@@ -39,28 +40,28 @@ end
 
 -- A damaged workspace may have any URL once it is repaired. An error would interrupt an eviction, and other workspaces would
 -- then have to free the memory.
-local function may_have_notice_url(workspace, channel)
+function Outbox.may_have_notice_url(workspace, channel)
   return redis.pcall('HEXISTS', workspace.key, NOTICE_URL_PREFIX .. channel) ~= 0
 end
 
 -- Records a notice. If it is recorded already, it is sent again and keeps its place in the order.
-local function record_notice(id, kind, endpoint, event, reason, count, due_ms)
+function Outbox.record_notice(id, kind, endpoint, event, reason, count, due_ms)
   local partition = endpoint.workspace.partition
   local recorded = call('HGET', partition.notices, id)
   local details = make_endpoint_notice(endpoint_id(endpoint), event, reason, count)
   local stored_kind = reason == 'behind' and BEHIND_WARNING_KIND or kind
-  local number = store_notice(id, stored_kind, endpoint.workspace, details, read_notice(recorded).number)
+  local number = Outbox.store_notice(id, stored_kind, endpoint.workspace, details, read_notice(recorded).number)
   if recorded then
     for _, channel in ipairs(CHANNELS) do call('HDEL', partition.notices, id .. ' ' .. channel) end
   end
   if kind == 'event.dropped' then
     call('ZADD', partition.outbox, due_ms, make_outbox_member(number, id, AMQP_CHANNEL))
   else
-    queue_state_change(endpoint, make_outbox_member(number, id, AMQP_CHANNEL), due_ms)
+    Outbox.queue_state_change(endpoint, make_outbox_member(number, id, AMQP_CHANNEL), due_ms)
   end
   local is_for_people = kind == 'endpoint.disabled' or kind == 'endpoint.warning' or reason == 'recovered'
   for _, channel in ipairs(PEOPLE_CHANNELS) do
-    if is_for_people and (channel == MAIL_CHANNEL or may_have_notice_url(endpoint.workspace, channel)) then
+    if is_for_people and (channel == MAIL_CHANNEL or Outbox.may_have_notice_url(endpoint.workspace, channel)) then
       call('ZADD', partition.outbox, due_ms, make_outbox_member(number, id, channel))
     elseif recorded then
       call('ZREM', partition.outbox, make_outbox_member(number, id, channel))
@@ -69,7 +70,7 @@ local function record_notice(id, kind, endpoint, event, reason, count, due_ms)
 end
 
 -- Returns whether the outbox is too full for a notice about drops or a warning. Such notices are only counted then.
-local function is_suppressed(partition, count)
+function Outbox.is_suppressed(partition, count)
   if call('ZCARD', partition.outbox) < OUTBOX_ENTRIES_SUPPRESS then return false end
   call('HINCRBY', partition.key, SUPPRESSED_NOTICES_FIELD, count)
   return true
@@ -77,7 +78,7 @@ end
 
 -- Adds dropped events to the notice of their endpoint, reason and minute. It is due at the end of the minute. The field
 -- `noticed_<reason>` of the endpoint's hash has the number at the end of the last such id.
-local function count_drops(endpoint, reason, count)
+function Outbox.count_drops(endpoint, reason, count)
   local partition, minute = endpoint.workspace.partition, math.floor(now / DROP_NOTICE_PERIOD_MS)
   local prefix, field = 'dropped-' .. endpoint_id(endpoint) .. '-' .. reason .. '-', 'noticed_' .. reason
   local last = tonumber(call('HGET', endpoint.key, field)) or 0
@@ -89,9 +90,9 @@ local function count_drops(endpoint, reason, count)
     details.count = details.count + count
     notice.details = pack_endpoint_notice(details)
     call('HSET', partition.notices, id, pack_notice(notice))
-  elseif not is_suppressed(partition, count) then
+  elseif not Outbox.is_suppressed(partition, count) then
     local number = math.max(minute, last + 1)
     call('HSET', endpoint.key, field, decimal(number))
-    record_notice(prefix .. number, 'event.dropped', endpoint, '', reason, count, (minute + 1) * DROP_NOTICE_PERIOD_MS)
+    Outbox.record_notice(prefix .. number, 'event.dropped', endpoint, '', reason, count, (minute + 1) * DROP_NOTICE_PERIOD_MS)
   end
 end

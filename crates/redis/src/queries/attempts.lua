@@ -7,11 +7,11 @@
 --@include scripts/frame logs/old_rows
 local endpoint, before, limit = endpoints[1], args.before or math.huge, args.limit
 if not exists(endpoint) then return attempts_reply{} end
-move_old_rows(endpoint)
+OldRows.move(endpoint)
 
 -- Returns the last `count` rows of a list with a number below `before`.
 local function rows_before(list, count)
-  local low = count_rows_before(list, before)
+  local low = OldRows.count_rows_before(list, before)
   if low == 0 or count == 0 then return {} end
   return call('LRANGE', list, math.max(0, low - count), low - 1)
 end
@@ -23,5 +23,5 @@ local recent = newest >= oldest and call('LRANGE', endpoint.log, oldest - remove
 local rest = limit - #recent
 local failures, summaries = rows_before(endpoint.log_failures, rest), rows_before(endpoint.log_summaries, rest)
 return attempts_reply{
-  newest = newest, recent = recent, failures = failures, summaries = summaries, event_types = log_types(endpoint),
+  newest = newest, recent = recent, failures = failures, summaries = summaries, event_types = PackedSummary.log_types(endpoint),
 }

@@ -17,7 +17,7 @@ end
 local page = {}
 for i = 1, #ids do
   local entry = call('HGET', endpoint.dropped, ids[i])
-  local shared_body = shared_body_of(endpoint.workspace.partition, metadata_of_dropped(entry))
+  local shared_body = shared_body_of(endpoint.workspace.partition, DroppedList.metadata_of(entry))
   page[i] = dropped_reply{entry = entry, body = call('HGET', endpoint.dropped_bodies, ids[i]), shared_body = shared_body}
 end
 return page

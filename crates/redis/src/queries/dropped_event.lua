@@ -8,5 +8,5 @@
 local endpoint = endpoints[1]
 local entry = exists(endpoint) and call('HGET', endpoint.dropped, args.event)
 if not entry then return false end
-local shared_body = shared_body_of(endpoint.workspace.partition, metadata_of_dropped(entry))
+local shared_body = shared_body_of(endpoint.workspace.partition, DroppedList.metadata_of(entry))
 return dropped_reply{entry = entry, body = call('HGET', endpoint.dropped_bodies, args.event), shared_body = shared_body}

@@ -8,7 +8,7 @@
 --@include lanes/backlog logs/attempts_log lanes/subscription
 -- Returns when the prober makes its next attempt, or 0 if there is none or its attempt is in progress.
 local function next_probe_ms(endpoint)
-  if endpoint.is_restricted == 0 or health_of(endpoint).is_probing == 0 then return 0 end
+  if endpoint.is_restricted == 0 or Health.of(endpoint).is_probing == 0 then return 0 end
   local health = endpoint.health
   for _, lane in ipairs(endpoint.lanes) do
     if lane.id == health.prober then
@@ -20,10 +20,10 @@ local function next_probe_ms(endpoint)
 end
 
 local function dropped_summary(endpoint)
-  local list = dropped_list(endpoint)
+  local list = DroppedList.of(endpoint)
   local oldest_ms = list.events > 0 and tonumber(call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]) or 0
   return dropped_list_reply{
-    events = list.events, oldest_ms = oldest_ms, discarded = list.discarded, gone = gone_events(endpoint),
+    events = list.events, oldest_ms = oldest_ms, discarded = list.discarded, gone = DroppedList.gone_events(endpoint),
   }
 end
 
@@ -38,5 +38,5 @@ local function view(endpoint)
 end
 
 local views = {}
-for i, endpoint in ipairs(endpoints) do views[i] = refusal_of(endpoint) or view(endpoint) end
+for i, endpoint in ipairs(endpoints) do views[i] = Generations.refusal_of(endpoint) or view(endpoint) end
 return views

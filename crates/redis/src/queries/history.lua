@@ -52,10 +52,10 @@ local function results_of(search)
   return search.selected
 end
 
-move_old_rows(endpoint)
+OldRows.move(endpoint)
 local waiting = find_waiting()
 local recent = new_search(endpoint.log, function(row) return tonumber(string.match(row, ROW_SEQ)) end)
-local summaries = new_search(endpoint.log_summaries, row_seq)
+local summaries = new_search(endpoint.log_summaries, OldRows.row_seq)
 local drops = new_search(endpoint.drops, function(drop) return tonumber(string.match(drop, DROP_SEQ)) end)
 -- Drops and rows are searched side by side, so that finding a drop does not take reading all later deliveries.
 repeat
@@ -64,5 +64,5 @@ repeat
 until not has_drops and not has_rows
 return history_reply{
   last_seq = endpoint.last_seq, waiting = waiting, recent = results_of(recent), summaries = results_of(summaries),
-  drops = results_of(drops), event_types = log_types(endpoint),
+  drops = results_of(drops), event_types = PackedSummary.log_types(endpoint),
 }

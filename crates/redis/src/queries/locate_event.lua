@@ -19,7 +19,8 @@ local function found_at(lane, position)
   local first = 2 * (lane.kept_events + position)
   local event = call('LRANGE', lane.queue, first, first + 1)
   return event[1], event[2], place_reply{
-    lane = lane_name(lane), events_ahead = position, waits_for_older_lanes = not is_oldest(lane), retry = retry_of(lane),
+    lane = lane_name(lane), events_ahead = position, waits_for_older_lanes = not Generations.is_oldest(lane),
+    retry = retry_of(lane),
   }
 end
 
@@ -33,7 +34,7 @@ local function find_outside_backlog()
   local metadata, body = find_kept(endpoint, id)
   if metadata then return metadata, body end
   local dropped = call('HGET', endpoint.dropped, id)
-  if dropped then return metadata_of_dropped(dropped), call('HGET', endpoint.dropped_bodies, id) or '' end
+  if dropped then return DroppedList.metadata_of(dropped), call('HGET', endpoint.dropped_bodies, id) or '' end
   for _, lane in ipairs(endpoint.lanes) do
     local head = lane.attempt ~= NO_ATTEMPT and waiting_metadata(lane, 0)
     local event = head and read_metadata(head)

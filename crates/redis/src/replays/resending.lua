@@ -4,7 +4,7 @@
 
 -- Returns the lanes of an endpoint's newest generation.
 local function newest_lanes(endpoint)
-  local generations = generations_of(endpoint)
+  local generations = Generations.of(endpoint)
   return lanes_by_generation(endpoint)[generations[#generations].number]
 end
 
@@ -25,12 +25,12 @@ local function push_again(targets, metadata, body)
   local pushed = string.match(pack_metadata(event), METADATA_FROM_BYTES)
   push_event(lane, event.bytes, pushed, body)
   record_copy(lane, event.id, lane.endpoint.last_seq)
-  local earlier_seq = original_seq_of(event)
+  local earlier_seq = Dropped.original_seq_of(event)
   if earlier_seq == 0 then earlier_seq = event.seq end
-  if earlier_seq > 0 then record_requeued(lane.endpoint, earlier_seq, lane.endpoint.last_seq, event) end
+  if earlier_seq > 0 then Dropped.record_requeued(lane.endpoint, earlier_seq, lane.endpoint.last_seq, event) end
   request_visit(lane.endpoint)
   if lane.state == IDLE then
-    if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
+    if Generations.is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
   end
   return pushed
 end

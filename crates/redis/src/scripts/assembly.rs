@@ -141,16 +141,9 @@ impl Source {
         expand("--@include scripts/arguments", &mut BTreeSet::new(), &mut text);
         let text = changed_for_test(without_unused(&(text + inputs + &self.code)));
         let text = inline::expand(text, declarations);
-        with_constants(
-            &with_few_locals(text),
-            &self.included,
-            [self.keys.offsets(), declarations.codes.clone()].concat(),
-        )
+        with_constants(&text, &self.included, [self.keys.offsets(), declarations.codes.clone()].concat())
     }
 }
-
-/// A script may have 200 locals in scope. With more functions than this, it comes close.
-const FUNCTIONS_IN_SCOPE_MAX: usize = 150;
 
 /// The statements of a script, last first. Each begins at a line without indentation.
 fn statements_from_end(text: &str) -> Vec<String> {
@@ -164,67 +157,36 @@ fn statements_from_end(text: &str) -> Vec<String> {
     statements
 }
 
-/// The name of the function that a statement defines.
-fn function_of(statement: &str) -> Option<&str> {
-    statement.strip_prefix("local function ")?.split('(').next()
+/// The name of the function or the empty table that a statement defines, such as `save`, `Health` or `Health.save`.
+fn defined_by(statement: &str) -> Option<&str> {
+    match statement.trim_start_matches("local ").strip_prefix("function ") {
+        Some(function) => function.split('(').next(),
+        None => {
+            let table = statement.strip_prefix("local ")?.trim_end().strip_suffix(" = {}");
+            table.filter(|name| !name.contains(ends_name))
+        }
+    }
 }
 
-/// Leaves out the functions that a script includes but does not use. Redis would create them on each call.
+/// The names in some code, with the fields that follow them: `Health.save` is one.
+fn dotted_names(code: &str) -> impl Iterator<Item = &str> {
+    code.split(|character| character != '.' && ends_name(character))
+}
+
+/// Leaves out the functions and tables that a script includes but does not use. Redis would create them on each call.
 fn without_unused(text: &str) -> String {
     // A function is defined before its uses, so one pass from the end finds all of them.
     let statements = statements_from_end(text);
     let mut kept = Vec::new();
     let mut used_names = BTreeSet::new();
     for statement in &statements {
-        if function_of(statement).is_none_or(|name| used_names.contains(name)) {
+        if defined_by(statement).is_none_or(|name| used_names.contains(name)) {
             used_names.extend(statement.split(ends_name));
+            used_names.extend(dotted_names(statement));
             kept.push(statement.as_str());
         }
     }
     kept.into_iter().rev().collect()
-}
-
-/// Keeps a long script within Lua's limit on locals. Each run of functions gets a block of its own, and only those that are
-/// used behind it are declared outside.
-fn with_few_locals(text: String) -> String {
-    let statements = statements_from_end(&text);
-    if statements.iter().filter_map(|statement| function_of(statement)).count() <= FUNCTIONS_IN_SCOPE_MAX {
-        return text;
-    }
-    let mut parts = Vec::new();
-    let mut used_later = BTreeSet::new();
-    for run in statements.chunk_by(|one, other| function_of(one).is_some() && function_of(other).is_some()) {
-        let mut declarations = String::new();
-        let mut body = String::new();
-        for statement in run.iter().rev() {
-            if let Some(name) = function_of(statement).filter(|name| used_later.contains(name)) {
-                declarations += &format!("local {name}\n");
-                body += statement.trim_start_matches("local ");
-            } else {
-                body += statement;
-            }
-        }
-        parts.push(if function_of(&run[0]).is_some() { format!("{declarations}do\n{body}end\n") } else { body });
-        used_later.extend(run.iter().flat_map(|statement| statement.split(ends_name)));
-    }
-    with_numbers_inlined(&parts.into_iter().rev().collect::<String>())
-}
-
-/// Replaces the names of lines such as `local LOW, HIGH = 0, 1` by their numbers, which frees their locals.
-fn with_numbers_inlined(text: &str) -> String {
-    let mut values = BTreeMap::new();
-    let mut rest = String::new();
-    for line in text.split_inclusive('\n') {
-        if let Some((names, numbers)) = line.trim_end().strip_prefix("local ").and_then(|it| it.split_once(" = "))
-            && !names.contains(char::is_lowercase)
-            && numbers.split(", ").all(|number| number.parse::<u64>().is_ok())
-        {
-            values.extend(names.split(", ").zip(numbers.split(", ")));
-        } else {
-            rest += line;
-        }
-    }
-    with_values(&rest, &values)
 }
 
 /// Replaces the constants and enums that a script has requested, and some `others`, by their values.
@@ -236,10 +198,6 @@ fn with_constants(text: &str, included: &BTreeSet<(Directive, &str)>, mut others
     let mut values: BTreeMap<_, _> =
         requested.map(|(_, name)| (*name, known.get(name).expect("the constant exists").as_str())).collect();
     values.extend(others.iter().map(|(name, value)| (name.as_str(), value.as_str())));
-    with_values(text, &values)
-}
-
-fn with_values(text: &str, values: &BTreeMap<&str, &str>) -> String {
     let parts = text.split_inclusive(ends_name).flat_map(|part| {
         let name = part.trim_end_matches(ends_name);
         [values.get(name).copied().unwrap_or(name), &part[name.len()..]]
@@ -410,15 +368,25 @@ mod tests {
     }
 
     #[test]
-    fn in_a_long_script_only_functions_that_are_used_later_stay_in_scope() {
-        let helpers = "local function helper() end\n".repeat(FUNCTIONS_IN_SCOPE_MAX);
-        let long = format!("{helpers}local function main() helper() end\nmain()\n");
-        assert_eq!(
-            with_few_locals(long),
-            format!("local main\ndo\n{helpers}function main() helper() end\nend\nmain()\n")
-        );
-        assert_eq!(with_few_locals(helpers.clone()), helpers);
-        assert_eq!(with_numbers_inlined("local A, B = 0, 1\nlocal n = 2\nf(B, AB)\n"), "local n = 2\nf(1, AB)\n");
+    fn a_table_keeps_only_its_used_functions_and_is_left_out_without_any() {
+        let used = "local Used = {}\n\nfunction Used.save() end\n";
+        let unused = "function Used.load() end\nlocal Unused = {}\nfunction Unused.save() Used.load() end\n";
+        assert_eq!(without_unused(&format!("{used}{unused}Used.save()\n")), format!("{used}Used.save()\n"));
+    }
+
+    /// luacheck does not check the fields of a table.
+    #[test]
+    fn every_function_of_a_table_is_defined_once_and_before_its_uses() {
+        let is_in_table = |name: &&str| name.starts_with(char::is_uppercase) && name.contains('.');
+        for (file, script) in scripts() {
+            let mut defined = BTreeSet::new();
+            for line in script.text.lines() {
+                if let Some(name) = defined_by(line).filter(is_in_table) {
+                    assert!(defined.insert(name), "{file} defines {name} twice");
+                }
+                assert_eq!(dotted_names(line).filter(is_in_table).find(|name| !defined.contains(name)), None, "{file}");
+            }
+        }
     }
 
     #[test]

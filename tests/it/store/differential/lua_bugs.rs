@@ -42,15 +42,15 @@ const BUGS: &[Bug] = &[
     // dropped
     (
         61,
-        "if is_same then delete_dropped(endpoint, event.id) else",
-        "if true then delete_dropped(endpoint, event.id) else",
+        "if is_same then Dropped.delete(endpoint, event.id) else",
+        "if true then Dropped.delete(endpoint, event.id) else",
     ),
     // hand_over
     (2, "if is_leased(lane) then return handover_reply{result = HANDOVER_LEASED} end", ""),
     (2, "if seq and seq <= last_seq then heads", "if seq and seq < last_seq then heads"),
     (2, "lowest = math.min(lowest or seq, seq)", "lowest = math.max(lowest or seq, seq)"),
     (2, "reader.bytes + tonumber(bytes)", "0"),
-    (2, "for i = 1, removed do delete_dropped", "for i = 2, removed do delete_dropped"),
+    (2, "for i = 1, removed do Dropped.delete", "for i = 2, removed do Dropped.delete"),
     (2, "> limit or next_seq ~= nil", "> limit"),
     (2, "call('DEL', endpoint.drops)", "later_drops = {}"),
     (2, "DROP_SEQ)) > last_seq then", "DROP_SEQ)) > endpoint.last_seq then"),
@@ -79,10 +79,10 @@ const BUGS: &[Bug] = &[
     (61, "if loss.is_told == 1 or endpoint.is_evicted", "if endpoint.is_evicted"),
     (61, "event.seq <= loss.last_seq or loss.epoch == epoch and", "false and"),
     // endpoints that are behind
-    (61, "args.includes_behind and is_behind_or", "is_behind_or"),
+    (61, "args.includes_behind and Behind.is_behind_or", "Behind.is_behind_or"),
     (61, "math.floor(events / per_request) * interval_us", "0"),
     (61, "return 2 * in_failing_lanes > events or", "return"),
-    (61, "if list.gone > gone_before and may_warn(list.eviction_warned_ms)", "if list.gone > gone_before"),
+    (61, "if list.gone > gone_before and DropWarnings.may_warn(list.eviction_warned_ms)", "if list.gone > gone_before"),
     // held events and warnings of drops
     (61, "if request.holds == 1 and is_wanted then", "if false then"),
     (
@@ -91,7 +91,11 @@ const BUGS: &[Bug] = &[
         "request.is_last_attempt == 1 and (request.holds == 0 or lane.endpoint.is_enabled == 0)",
     ),
     (61, "(reason == 'quota' or reason == 'exhausted')", "reason == 'quota'"),
-    (61, "if endpoint.is_enabled == 0 or not may_warn(list.warned_ms)", "if not may_warn(list.warned_ms)"),
+    (
+        61,
+        "if endpoint.is_enabled == 0 or not DropWarnings.may_warn(list.warned_ms)",
+        "if not DropWarnings.may_warn(list.warned_ms)",
+    ),
     (61, "if list.events == 0 then list.unwarned_since_ms = 0 end", ""),
     // seen
     (61, "call('HMGET', hashes[i], unpack(", "call('HMGET', hashes[math.max(i, 2)], unpack("),
@@ -109,7 +113,7 @@ const BUGS: &[Bug] = &[
     (61, "lane.pool == previous_pool and", ""),
     (61, "set_pool(lane, HEALTHY)", ""),
     (61, "count_attempt(lane, request.duration_bucket, true, is_dropped)", ""),
-    (61, "is_repeat and repeat_result(lane, token_of(request.attempt)) or LOST", "LOST"),
+    (61, "is_repeat and Outcomes.repeat_result(lane, token_of(request.attempt)) or LOST", "LOST"),
     (61, "if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
     (61, "if saved_hour == hour then", "if false then"),
     // counts of conditions
@@ -134,7 +138,7 @@ const BUGS: &[Bug] = &[
     (61, "request.ended_ms + delay_ms", "now + delay_ms"),
     (61, "if not is_same_epoch then return 'late_failure' end", ""),
     (61, "if string.match(failures[i], FAILURE_ENDPOINT) == id then", "if true then"),
-    (61, "audit_automatic(endpoint, reason, 'endpoint_disabled')", ""),
+    (61, "Audit.record_automatic(endpoint, reason, 'endpoint_disabled')", ""),
     (61, "ended_ms - interval_ms + 1, '+inf'", "ended_ms + 1, '+inf'"),
     // lanes and their generations
     (61, "return endpoint.is_enabled == 1 and is_entitled(endpoint.workspace)", "return endpoint.is_enabled == 1"),
@@ -153,32 +157,32 @@ const BUGS: &[Bug] = &[
     (61, "if expiry.warn_at_ms > now then", "if false then"),
     // health and pace
     (61, "if lane.failures_at_lease ~= lane.endpoint.counted_failures then return false end", ""),
-    (61, "    if is_after_prober(lane) then", "    if false then"),
+    (61, "    if Health.is_after_prober(lane) then", "    if false then"),
     (61, "(position - 1) * 1000 / LANES_PER_SECOND", "0"),
     (104, "if request.retry_after_ms > 0 then", "if false then"),
-    (61, "if request.scope == SCOPE_GONE then\n    disable", "if false then\n    disable"),
+    (61, "if request.scope == SCOPE_GONE then\n    Failures.disable", "if false then\n    Failures.disable"),
     (61, "if a.due_ms ~= b.due_ms then return a.due_ms < b.due_ms end", ""),
     (61, "if other ~= lane and is_leased(other) then", "if false then"),
     (61, "health.taken_until_us = taken_until_us + interval_us", "health.taken_until_us = taken_until_us"),
-    (61, "health.taken_until_us - token_interval_us(health)", "health.taken_until_us"),
+    (61, "health.taken_until_us - Health.token_interval_us(health)", "health.taken_until_us"),
     (61, "health.start_pace * 2, 0", "health.start_pace * 3, 0"),
     (61, "if health.start_pace > 1 then", "health.start_pace = math.max(health.start_pace, 2) do"),
     (61, "now + wait_ms <= disabled_ms + RECOVERY_MS_MAX", "true"),
     (61, "health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')", "health.can_recover == 1"),
     (61, "if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then", "if policy.gentle_enable == 1 then"),
-    (104, "if lane.state == WAITING_WITH_TOKEN and is_oldest(lane) then make_ready(lane) end", ""),
+    (104, "if lane.state == WAITING_WITH_TOKEN and Generations.is_oldest(lane) then make_ready(lane) end", ""),
     // outages
-    (61, "if is_excused(lane, request) then return 'excused_failure' end", ""),
+    (61, "if Outage.is_excused(lane, request) then return 'excused_failure' end", ""),
     (61, "health.awaits_delivery == 1 or now < health.last_failure_ms", "now < health.last_failure_ms"),
-    (61, "return charged and has_failed_head(charged)", "return true"),
-    (61, "health.witness ~= '' or has_failed_head(lane) then", "health.witness ~= '' then"),
+    (61, "return charged and Health.has_failed_head(charged)", "return true"),
+    (61, "health.witness ~= '' or Health.has_failed_head(lane) then", "health.witness ~= '' then"),
     (61, "math.max(not_before_ms, health.trial_ms)", "not_before_ms"),
     (
         61,
-        "health.is_probing == 1 and not waits_for_prober(lane) then",
+        "health.is_probing == 1 and not Health.waits_for_prober(lane) then",
         "health.is_probing == 1 and health.prober == lane.id then",
     ),
-    (61, "  dismiss_witness(lane.endpoint)\n  health.trial_ms = 0", ""),
+    (61, "  Health.dismiss_witness(lane.endpoint)\n  health.trial_ms = 0", ""),
     (61, "number > 1 or lane.is_tried == REPEATED", "number > 1"),
     // retrying and skipping
     (104, "if has_failed then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
@@ -191,22 +195,22 @@ const BUGS: &[Bug] = &[
         "lane.waiting_events == 0 or is_leased(lane) then return false end",
         "lane.waiting_events == 0 then return false end",
     ),
-    (104, "count_drops(lane.endpoint, 'discarded', 1)", ""),
+    (104, "Outbox.count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
-    (61, "may_have_notice_url(endpoint.workspace, channel))", "true)"),
+    (61, "Outbox.may_have_notice_url(endpoint.workspace, channel))", "true)"),
     // dropped events and kept payloads
     (
         61,
-        "while dropped_list(endpoint).events > policy.dropped_events do",
-        "while dropped_list(endpoint).events > 1 do",
+        "while DroppedList.of(endpoint).events > policy.dropped_events do",
+        "while DroppedList.of(endpoint).events > 1 do",
     ),
     (61, "first[lane].seq < first[oldest].seq", "first[lane].seq > first[oldest].seq"),
-    (61, "resize_dropped_list(endpoint, 1, event.bytes)", "resize_dropped_list(endpoint, 1, 0)"),
+    (61, "DroppedList.resize(endpoint, 1, event.bytes)", "DroppedList.resize(endpoint, 1, 0)"),
     (104, "if event.seq > highest then", "if highest == 0 then"),
     (61, "if #waiting_copies(endpoint, id) > 0 then return true end", ""),
     (61, "end_seq = lane, position, seq end", "end_seq = lane, 0, seq end"),
     (61, "if seq == args.seq then", "if false then"),
-    (61, "waits_for_older_lanes = not is_oldest(lane)", "waits_for_older_lanes = false"),
+    (61, "waits_for_older_lanes = not Generations.is_oldest(lane)", "waits_for_older_lanes = false"),
     // erasure
     (104, "if event.id ~= id or is_erased(event) then return false end", "if event.id ~= id then return false end"),
     (61, "if keep and not is_erased(event) then", "if keep then"),
@@ -219,9 +223,9 @@ const BUGS: &[Bug] = &[
     (61, "(lane.is_tried == 0 or not may_send(lane.endpoint))", "lane.is_tried == 0"),
     (61, "+ policy.backlog_age_ms > now then", "+ policy.backlog_age_ms >= now - 60000 then"),
     (61, "if expires_ms > now then", "if true then"),
-    (61, "if has_recent_row(endpoint, event.seq) then break end", ""),
+    (61, "if Retention.has_recent_row(endpoint, event.seq) then break end", ""),
     (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
-    (10, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
+    (10, "OldRows.keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     (61, "make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
     (61, "seq > after and not is_failure(elements[i])", "seq > after"),
     (61, "if age >= policy.log_payloads then return nil end", ""),
@@ -239,11 +243,11 @@ const BUGS: &[Bug] = &[
 /// The same for the seeds with batches.
 const BATCH_BUGS: &[Bug] = &[
     // a partial commit, a skipped member, and a split that counts as a failure of the head
-    (100, "finish_events(lane, 1 + batch.followers,", "finish_events(lane, batch.followers,"),
+    (100, "Successes.finish_events(lane, 1 + batch.followers,", "Successes.finish_events(lane, batch.followers,"),
     (100, "if room < 0 then return followers end", "if room < 0 then return {unpack(followers, 3)} end"),
     (100, "then return 'split' end", "then end"),
     // dropped members
-    (100, "remove_at(lane.queue, 1 + lane.followers)", "remove_at(lane.queue, 1)"),
+    (100, "Dropped.remove_at(lane.queue, 1 + lane.followers)", "Dropped.remove_at(lane.queue, 1)"),
     (100, "if #followers / 2 > lane.followers then", "if true then"),
     // leases of followers
     (100, "if resent ~= head_resent then return followers end", ""),
@@ -311,7 +315,7 @@ const BORROWING_BUGS: &[Bug] = &[
 const POSTPONEMENT_BUGS: &[Bug] = &[
     (900, "set_state(lane, WAITING, now + args.wait_ms)", ""),
     (900, "if args.may_lose_events then", "if true then"),
-    (900, "return is_behind(endpoint) or is_postponed(endpoint)", "return is_behind(endpoint)"),
+    (900, "return Behind.is_behind(endpoint) or Behind.is_postponed(endpoint)", "return Behind.is_behind(endpoint)"),
 ];
 
 /// Bugs that only an archive shows.
@@ -340,8 +344,8 @@ const JOURNAL_BUGS: &[Bug] = &[
     (400, " or not has_room() then", " then"),
     (400, "if args.replay or #waiting_copies(endpoint, id) == 0 then", "if true then"),
     (400, "if earlier_seq == 0 then earlier_seq = event.seq end", ""),
-    (400, "local earlier_seq = original_seq_of(event)", "local earlier_seq = event.seq"),
-    (400, "record_requeued(endpoint, event.seq, event.seq, event)", ""),
+    (400, "local earlier_seq = Dropped.original_seq_of(event)", "local earlier_seq = event.seq"),
+    (400, "Dropped.record_requeued(endpoint, event.seq, event.seq, event)", ""),
     (400, "if policy.records_copies == 1 then drop", "if false then drop"),
     (400, "if is_in_dropped_list(archived) then", "if true then"),
     (400, "RECEIVED_PREFIX .. decimal(received_ms)", "RECEIVED_PREFIX .. now_text"),
