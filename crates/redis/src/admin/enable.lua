@@ -36,17 +36,18 @@ local function drop_unlisted(lane, end_seq)
   if wanted == 0 or not is_complete(lane) then return 0 end
   local partition, elements, bytes = partitions[1], read_waiting(lane, 0, wanted), 0
   partition.unwritten = {}
-  for i = 1, #elements, 2 do
-    bytes = bytes + string.match(elements[i], METADATA_BYTES_AND_RESENT)
+  local count = EventList.count_in(elements)
+  for position = 0, count - 1 do
+    local metadata = EventList.event_in(elements, position)
+    bytes = bytes + string.match(metadata, METADATA_BYTES_AND_RESENT)
     if needs_details then
-      local event = read_metadata(elements[i])
+      local event = read_metadata(metadata)
       release_body(partition, event.body_id)
       Dropped.journal_drop(endpoint, make_drop(event.seq, now, 'discarded', event.event_type, event.id))
     end
   end
   write_journal(partition, partition.unwritten)
   partition.unwritten = nil
-  local count = #elements / 2
   Dropped.trim_lane(lane, count, bytes)
   Outbox.count_drops(endpoint, 'discarded', count)
   local list = DroppedList.of(endpoint)

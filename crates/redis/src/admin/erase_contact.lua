@@ -32,8 +32,7 @@ local function bury(list, position, event)
   release_body(endpoint.workspace.partition, event.body_id)
   local tombstone =
     make_metadata(event.seq, event.at_ms, 0, event.resent, ABSENT, event.event_type, event.id, ABSENT, NO_SHARED_BODY, '')
-  call('LSET', list, 2 * position, tombstone)
-  call('LSET', list, 2 * position + 1, '')
+  EventList.replace(list, position, tombstone, '')
 end
 
 -- Makes sure that no worker sends erased events that it has read. A lane does not wait to retry one.
@@ -50,15 +49,16 @@ end
 
 -- Erases the events of a list of a lane. Returns the number of the last one that was examined if the step has to end.
 local function erase_from_list(lane, list, after)
-  local count = math.floor(call('LLEN', list) / 2)
+  local count = math.floor(EventList.count(list))
   local first = seek(list, 0, count, after + 1)
   local scale = count > LONG_LIST and 2 or 1
   local elements = first < count and read_events(lane, list, first, count, rest * scale) or {}
   local waiting_before, is_head_erased, last = waiting, false, nil
-  for i = 1, #elements, 2 do
-    local event = string.find(elements[i], contact, 1, true) and read_metadata(elements[i])
+  for index = 0, math.ceil(EventList.count_in(elements)) - 1 do
+    local metadata = EventList.event_in(elements, index)
+    local event = string.find(metadata, contact, 1, true) and read_metadata(metadata)
     if event and event.contact == contact then
-      local position = first + (i - 1) / 2
+      local position = first + index
       bury(list, position, event)
       rest = rest - math.max(REPLACEMENT_COST, seek_cost(position, count)) / scale
       if list == lane.queue and position >= lane.kept_events then
@@ -68,11 +68,11 @@ local function erase_from_list(lane, list, after)
         payloads = payloads + 1
       end
     end
-    rest, last = rest - 1 / scale, elements[i]
+    rest, last = rest - 1 / scale, metadata
     if rest <= 0 then break end
   end
   if waiting > waiting_before then interrupt(lane, is_head_erased) end
-  local is_step_over = first + #elements / 2 < count or seeking.bytes >= seeking.BYTES_PER_READ
+  local is_step_over = first + EventList.count_in(elements) < count or seeking.bytes >= seeking.BYTES_PER_READ
   rest = last and is_step_over and 0 or math.ceil(rest)
   return rest <= 0 and seq_of(last) or nil
 end

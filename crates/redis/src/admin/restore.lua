@@ -38,11 +38,11 @@ end
 -- Kept payloads are in the order of their numbers. Those of skipped events can be newer than a restored event.
 local function delete_kept_above(lane, seq)
   Dropped.set_kept_aside(lane)
-  local newest = call('LINDEX', lane.kept, -2)
+  local newest = EventList.metadata(lane.kept, -1)
   while newest and seq_of(newest) > seq do
-    call('LTRIM', lane.kept, 0, -3)
+    EventList.delete_last(lane.kept)
     release_body(endpoint.workspace.partition, read_metadata(newest).body_id)
-    newest = call('LINDEX', lane.kept, -2)
+    newest = EventList.metadata(lane.kept, -1)
   end
 end
 
@@ -52,21 +52,22 @@ local function merge(lane, events)
   if not is_complete(lane) then recount(lane) end
   local oldest_seq, ahead = events[#events].seq, {}
   delete_kept_above(lane, oldest_seq)
-  local head = call('LINDEX', lane.queue, 0)
+  local head = EventList.metadata(lane.queue, 0)
   if head and seq_of(head) < oldest_seq then end_lease(lane) else clear_head(lane) end
   while head and seq_of(head) < events[1].seq do
-    ahead[#ahead + 1] = call('LPOP', lane.queue, 2)
-    head = call('LINDEX', lane.queue, 0)
+    local metadata, body = EventList.take(lane.queue, 0)
+    ahead[#ahead + 1] = {metadata = metadata, body = body}
+    head = EventList.metadata(lane.queue, 0)
   end
   local function push_ahead(above_seq)
-    while #ahead > 0 and seq_of(ahead[#ahead][1]) > above_seq do
-      local elements = table.remove(ahead)
-      call('LPUSH', lane.queue, elements[2], elements[1])
+    while #ahead > 0 and seq_of(ahead[#ahead].metadata) > above_seq do
+      local event = table.remove(ahead)
+      EventList.push_front(lane.queue, event.metadata, event.body)
     end
   end
   for _, event in ipairs(events) do
     push_ahead(event.seq)
-    call('LPUSH', lane.queue, event.body, event.metadata)
+    EventList.push_front(lane.queue, event.metadata, event.body)
     lane.waiting_events, lane.waiting_bytes = lane.waiting_events + 1, lane.waiting_bytes + event.bytes
   end
   push_ahead(0)

@@ -10,7 +10,7 @@
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_CONFLICT APPEND_UNMATCHED APPEND_OUTDATED
 --@constants APPEND_WORKSPACE_DELETED COUNT_FORMAT FIRST_ROUTING_VERSION RETENTION_DELETES_PAYLOADS SEEN_SETS
---@constants BORROW_FACTOR SLACK_PARTS SLACK_EVENTS_MAX SLACK_BYTES_MAX
+--@constants BORROW_FACTOR SLACK_PARTS SLACK_EVENTS_MAX SLACK_BYTES_MAX ELEMENTS_PER_EVENT
 --@records place appended_event pre_lease endpoint lane attempt
 --@include lanes/states scripts/names scripts/chunks append/seen append/partial_events admin/stored_routing
 --@include journal/journal identity/numbering maintenance/visits
@@ -110,16 +110,17 @@ local function record_after_push(target, due)
   local endpoint, record = target.endpoint, target.record
   local state, pool, waiting_events, waiting_bytes, kept_events =
     fields_of_lane(record, 'state pool waiting_events waiting_bytes kept_events')
-  local fits_fast_path = pool == HEALTHY and endpoint.generations <= 1 and waiting_events == 0 and target.length == 2 * kept_events
-  waiting_events, waiting_bytes = waiting_events + #target.elements / 2, waiting_bytes + target.bytes
+  local fits_fast_path = pool == HEALTHY and endpoint.generations <= 1 and waiting_events == 0
+    and target.length == ELEMENTS_PER_EVENT * kept_events
+  waiting_events, waiting_bytes = waiting_events + #target.elements / ELEMENTS_PER_EVENT, waiting_bytes + target.bytes
   if state == HELD or pool == SUSPECT or endpoint.workspace.deletes_payloads then request_visit(endpoint) end
-  if state ~= IDLE and target.length >= 2 * kept_events then
+  if state ~= IDLE and target.length >= ELEMENTS_PER_EVENT * kept_events then
     return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes})
   end
   if not fits_fast_path then
     off_fast_path[#off_fast_path + 1] = target.place_at
     -- If somebody has shortened the list, the new events must not pass for kept ones.
-    kept_events = math.min(kept_events, math.floor(target.length / 2))
+    kept_events = math.min(kept_events, math.floor(target.length / ELEMENTS_PER_EVENT))
     return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes, kept_events = kept_events})
   end
   local name, count = name_of_queue(target.queue), #due
@@ -143,7 +144,7 @@ local function write_pushed(partition)
   for i = 1, #pushed do
     if pushed[i].length == 0 then events = events - forget_deleted(pushed[i]) end
     pushed[i].record = record_after_push(pushed[i], due)
-    events = events + #pushed[i].elements / 2
+    events = events + #pushed[i].elements / ELEMENTS_PER_EVENT
   end
   call_with_all('HSET', partition.bodies, new_bodies)
   call_with_all('HSET', partition.body_uses, new_uses)

@@ -128,38 +128,29 @@ function Dropped.set_kept_aside(lane)
   if count == 0 then return end
   lane.kept_events, lane.changed = 0, true
   if not size_of('LLEN', lane.kept) then return delete_oldest(lane.endpoint, lane.queue, count) end
-  for _ = 1, 2 * count do call('LMOVE', lane.queue, lane.kept, 'LEFT', 'RIGHT') end
-  local excess = call('LLEN', lane.kept) / 2 - policy.log_payloads
+  EventList.move_first(lane.queue, count, lane.kept)
+  local excess = EventList.count(lane.kept) - policy.log_payloads
   if excess > 0 then delete_oldest(lane.endpoint, lane.kept, excess) end
 end
 
--- Takes the event at a position out of a list. Returns the list of its metadata and body.
-function Dropped.remove_at(list, position)
-  local elements, marker = call('LRANGE', list, 2 * position, 2 * position + 1), 'removed'
-  call('LSET', list, 2 * position, marker)
-  call('LSET', list, 2 * position + 1, marker)
-  call('LREM', list, 2, marker)
-  return elements
-end
-
--- Takes the head out of a lane, or the first event behind its followers. Returns it, and the list of its metadata and body.
+-- Takes the head out of a lane, or the first event behind its followers. Returns it, its metadata and its body.
 function Dropped.remove_event(lane, is_head)
   Dropped.set_kept_aside(lane)
   local endpoint = lane.endpoint
-  local dropped = is_head and call('LPOP', lane.queue, 2) or Dropped.remove_at(lane.queue, 1 + lane.followers)
-  local event = read_metadata(dropped[1])
+  local metadata, body = EventList.take(lane.queue, is_head and 0 or 1 + lane.followers)
+  local event = read_metadata(metadata)
   count_waiting(endpoint, -1)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - event.bytes)
   lane.changed = true
   if is_head then clear_head(lane) end
   request_visit(endpoint)
-  return event, dropped
+  return event, metadata, body
 end
 
 -- Deletes the first waiting events of a lane, which have this many bytes. The caller releases their shared bodies.
 function Dropped.trim_lane(lane, events, bytes)
   Dropped.set_kept_aside(lane)
-  call('LTRIM', lane.queue, 2 * events, -1)
+  EventList.delete_first(lane.queue, events)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - events, math.max(0, lane.waiting_bytes - bytes)
   count_waiting(lane.endpoint, -events)
   clear_head(lane)
@@ -177,7 +168,8 @@ end
 -- again and again. Callers that can wait for the repair check the keys first.
 function Dropped.drop_event(lane, is_head, reason, keep)
   keep = keep and DroppedList.is_readable(lane.endpoint)
-  local endpoint, event, dropped = lane.endpoint, Dropped.remove_event(lane, is_head)
+  local endpoint = lane.endpoint
+  local event, metadata, body = Dropped.remove_event(lane, is_head)
   if reason ~= 'discarded' and not is_erased(event) then
     DropWarnings.warn_of_drop(endpoint)
     if keep and (reason == 'backlog_events' or reason == 'backlog_age') then warn_of_being_full(endpoint) end
@@ -190,7 +182,7 @@ function Dropped.drop_event(lane, is_head, reason, keep)
   if type(length) == 'number' and length > policy.log_events then call('LPOP', endpoint.drops) end
   Dropped.journal_drop(endpoint, drop)
   if keep and not is_erased(event) then
-    Dropped.add_entry(endpoint, event, dropped[1], dropped[2], reason)
+    Dropped.add_entry(endpoint, event, metadata, body, reason)
   else
     release_body(endpoint.workspace.partition, event.body_id)
   end

@@ -18,7 +18,7 @@ use crate::lanes::event::StoredEvent;
 use crate::queries::all_partitions::WorkspacePosition;
 use crate::queries::query_replies::split_dropped;
 use crate::queries::scripts::{DroppedReply, Page, ReadDropped};
-use crate::schema::constants::{ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
+use crate::schema::constants::{ELEMENTS_PER_EVENT, ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
 use crate::scripts::arguments::{Digits, Key};
 
 /// The maximum number of events, attempts or other values in one step.
@@ -180,8 +180,8 @@ impl RedisStore {
     async fn reencrypt_events(&self, target: &Target<'_>, queue: String) -> Result<u64> {
         let (mut count, mut end) = (0, -1);
         loop {
-            let elements = self.read_page(&queue, end, 2 * VALUES_PER_STEP).await?;
-            if elements.len() < 2 {
+            let elements = self.read_page(&queue, end, usize::from(ELEMENTS_PER_EVENT) * VALUES_PER_STEP).await?;
+            if elements.len() < usize::from(ELEMENTS_PER_EVENT) {
                 return Ok(count);
             }
             let mut position = first_of(&elements, end);
@@ -196,7 +196,7 @@ impl RedisStore {
                 } else if let Some(renewed) = self.renew_body(target, &stored.event.id, &body)? {
                     replacements.add(&position.to_string(), metadata, &(position + 1).to_string(), renewed);
                 }
-                position += 2;
+                position += isize::from(ELEMENTS_PER_EVENT);
             }
             count += replacements.apply(self).await?;
         }

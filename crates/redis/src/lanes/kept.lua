@@ -5,12 +5,13 @@
 -- Calls `visit(metadata, body, lane)` for each kept payload of a lane, newest first, until it returns true.
 local function visit_kept(lane, visit)
   local rest = policy.log_payloads
-  for _, source in ipairs({{lane.queue, lane.kept_events}, {lane.kept, call('LLEN', lane.kept) / 2}}) do
+  for _, source in ipairs({{lane.queue, lane.kept_events}, {lane.kept, EventList.count(lane.kept)}}) do
     local list, available = source[1], source[2]
     local count = math.min(rest, available)
-    local elements = count > 0 and call('LRANGE', list, 2 * (available - count), 2 * available - 1) or {}
-    for i = #elements - 1, 1, -2 do
-      if visit(elements[i], elements[i + 1], lane) then return end
+    local elements = count > 0 and EventList.read(list, available - count, count) or {}
+    for position = EventList.count_in(elements) - 1, 0, -1 do
+      local metadata, body = EventList.event_in(elements, position)
+      if visit(metadata, body, lane) then return end
     end
     rest = rest - count
   end
@@ -20,9 +21,9 @@ end
 local function kept_metadata(lane, age, with_body)
   if age >= policy.log_payloads then return nil end
   local list, index = lane.queue, lane.kept_events - 1 - age
-  if index < 0 then list, index = lane.kept, call('LLEN', lane.kept) / 2 + index end
+  if index < 0 then list, index = lane.kept, EventList.count(lane.kept) + index end
   if index < 0 then return nil end
-  return call('LINDEX', list, 2 * index), with_body and call('LINDEX', list, 2 * index + 1)
+  return EventList.metadata(list, index), with_body and EventList.body(list, index)
 end
 
 -- Deletes the oldest payloads of a complete lane beyond `count`. The list `kept` has `aside` of them.

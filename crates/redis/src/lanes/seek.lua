@@ -19,12 +19,12 @@ local function seek_cost(position, count) return 2 + math.floor(math.min(positio
 local function seek(list, low, count, seq)
   local function seq_at(position)
     seeking.cost = seeking.cost + seek_cost(position, count)
-    local metadata = call('LINDEX', list, decimal(2 * position))
+    local metadata = EventList.metadata(list, position)
     return metadata and seq_of(metadata)
   end
   local low_seq = low < count and seq_at(low)
   if not low_seq or low_seq >= seq then return low, low_seq end
-  local high = math.min(count, math.floor(call('LLEN', list) / 2)) - 1
+  local high = math.min(count, math.floor(EventList.count(list))) - 1
   local high_seq = seq_at(high)
   if high_seq < seq then return count end
   -- A lane gets a steady part of its endpoint's numbers, so the last two readings predict the position. If they keep
@@ -62,11 +62,11 @@ local function read_events(lane, list, position, count, wanted)
   local walk, elements, length, bytes = seek_cost(position, count), {}, 0, 0
   repeat
     local events = math.min(rest, math.max(seeking.EVENTS_PER_COMMAND, 3 * walk))
-    local first = 2 * position + length
-    local part = call('LRANGE', list, decimal(first), decimal(first + 2 * events - 1))
+    local part = EventList.read(list, position + EventList.count_in(elements), events)
+    local found = EventList.count_in(part)
     for i = 1, #part do elements[length + i], bytes = part[i], bytes + #part[i] end
-    length, rest, seeking.cost = length + #part, rest - events, seeking.cost + walk + #part / 2
-  until rest == 0 or #part < 2 * events or bytes >= seeking.BYTES_PER_READ
+    length, rest, seeking.cost = length + #part, rest - events, seeking.cost + walk + found
+  until rest == 0 or found < events or bytes >= seeking.BYTES_PER_READ
   seeking.bytes = seeking.bytes + bytes
   return elements
 end
@@ -78,17 +78,18 @@ end
 
 -- Iterates over the metadata of the waiting events from a position on. The caller will probably take `expected` of them.
 local function waiting_from(lane, position, expected)
-  local elements, index = {}, 1
+  local elements, index = {}, 0
   return function()
     if position >= lane.waiting_events then return nil end
-    if not elements[index] then
+    if index >= EventList.count_in(elements) then
       -- Reading a large body costs more than walking to the next event.
       local has_met_large = seeking.bytes >= seeking.BYTES_PER_READ and position < seeking.EVENTS_PER_UNIT
       local is_large = has_met_large or average_bytes(lane) > seeking.LARGE_BYTES
       elements = is_large and {waiting_metadata(lane, position)} or read_waiting(lane, position, expected)
-      index, expected = 1, 2 * expected
+      index, expected = 0, 2 * expected
     end
-    position, index = position + 1, index + 2
-    return elements[index - 2] or nil
+    local metadata = EventList.event_in(elements, index)
+    position, index = position + 1, index + 1
+    return metadata or nil
   end
 end

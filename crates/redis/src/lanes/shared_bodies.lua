@@ -1,6 +1,6 @@
 -- Bodies that several lanes share. The hash `bodies` has each once, and `body_uses` counts its events.
 --@include scripts/policy
---@constants METADATA_BODY_ID
+--@constants METADATA_BODY_ID ELEMENTS_PER_EVENT
 local NO_SHARED_BODY = ''
 
 -- Returns the shared body of the event with this metadata, or an empty text if it has its own.
@@ -20,10 +20,10 @@ end
 -- Deletes the oldest events of a list, which may share their bodies with other lanes.
 local function delete_oldest(endpoint, list, count)
   if endpoint.shares_bodies == 1 then
-    local elements = call('LRANGE', list, 0, 2 * count - 1)
-    for i = 1, #elements, 2 do
+    local elements = call('LRANGE', list, 0, ELEMENTS_PER_EVENT * count - 1)
+    for i = 1, #elements, ELEMENTS_PER_EVENT do
       release_body(endpoint.workspace.partition, string.match(elements[i], METADATA_BODY_ID))
     end
   end
-  call('LTRIM', list, 2 * count, -1)
+  call('LTRIM', list, ELEMENTS_PER_EVENT * count, -1)
 end

@@ -6,7 +6,7 @@
 --@keys endpoint key
 --@keys lane queue
 --@records place claim_request endpoint lane attempt lease
---@constants METADATA_SEQ FIRST_ROUTING_VERSION
+--@constants METADATA_SEQ FIRST_ROUTING_VERSION ELEMENTS_PER_EVENT
 --@include scripts/time scripts/policy lanes/states scripts/names lanes/shared_bodies
 local claims, entitled, routing_versions = {}, {}, {}
 
@@ -33,9 +33,10 @@ local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lan
   if not entitled[KEYS[workspace_at]] then return nil end
 
   -- The list must end behind its only event. Reading one element more shows that without a further command.
-  local head = call('LRANGE', queue, decimal(2 * kept_events), decimal(2 * kept_events + 2))
-  local length = waiting_events == 1 and 2 * kept_events + #head or call('LLEN', queue)
-  if #head < 2 or length ~= 2 * (kept_events + waiting_events) then return nil end
+  local first = ELEMENTS_PER_EVENT * kept_events
+  local head = call('LRANGE', queue, decimal(first), decimal(first + ELEMENTS_PER_EVENT))
+  local length = waiting_events == 1 and first + #head or call('LLEN', queue)
+  if #head < ELEMENTS_PER_EVENT or length ~= ELEMENTS_PER_EVENT * (kept_events + waiting_events) then return nil end
   local token, known_version, known_routing = fields_of_claim_request(request, 'token known_version known_routing')
   local shared_body = head[2] == '' and shared_body_of({bodies = KEYS[partition_at + PARTITION_BODIES]}, head[1])
   local routing_version = routing_versions[KEYS[workspace_at]]
@@ -76,12 +77,6 @@ local function scheduled_retry(lane)
   return read_commit_result(lane.last_commit, #lane.attempt + 1).retry_at_ms
 end
 
--- Returns metadata and body of a lane's head, or less if it is missing.
-local function read_head(lane)
-  if not is_complete(lane) then recount(lane) end
-  return call('LRANGE', lane.queue, decimal(2 * lane.kept_events), decimal(2 * lane.kept_events + 1))
-end
-
 local function claim(lane, request)
   local endpoint = lane.endpoint
   if not exists(endpoint) then
@@ -105,19 +100,20 @@ local function claim(lane, request)
     end_lease(lane)
     return claim_reply{result = CLAIM_WAITING, wait_ms = due_ms - now}
   end
-  local event = read_head(lane)
-  if #event < 2 then
+  if not is_complete(lane) then recount(lane) end
+  local metadata, body = EventList.get(lane.queue, lane.kept_events)
+  if not body then
     repair_missing_head(lane)
     return claim_reply{result = CLAIM_UNAVAILABLE}
   end
-  lease_head(lane, request.token, seq_of(event[1]))
+  lease_head(lane, request.token, seq_of(metadata))
   read_workspace_once(endpoint.workspace.key)
   local routing_version = routing_versions[endpoint.workspace.key]
   local is_known = request.known_version == endpoint.config_version
     and (request.known_routing == routing_version or request.known_routing == '')
   return claim_reply{
-    result = CLAIM_LEASED, lease = lease_of(lane), metadata = event[1], body = event[2],
-    shared_body = shared_body_of(endpoint.workspace.partition, event[1]),
+    result = CLAIM_LEASED, lease = lease_of(lane), metadata = metadata, body = body,
+    shared_body = shared_body_of(endpoint.workspace.partition, metadata),
     config = not is_known and config_of(endpoint), routing_version = not is_known and routing_version,
   }
 end

@@ -7,7 +7,7 @@
 --@keys workspace key
 --@keys endpoint key log
 --@keys lane queue
---@constants METADATA_SEQ WAITING_EVENTS_FIELD
+--@constants METADATA_SEQ WAITING_EVENTS_FIELD ELEMENTS_PER_EVENT
 --@include scripts/time scripts/policy lanes/states scripts/names logs/attempts_log logs/statistics lease/next_events
 --@records place delivery endpoint lane attempt commit_result lease step
 
@@ -43,7 +43,7 @@ local function lease_next(queue, record, endpoint_record, delivered, due_ms, kep
   local token, seq = fields_of_attempt(delivered, 'token seq')
   -- If the lane has all later events of its endpoint, their numbers have no gaps.
   local next_seq = seq + waiting_events == last_seq and seq + 1
-    or tonumber(string.match(call('LINDEX', queue, decimal(2 * kept_events)), METADATA_SEQ))
+    or tonumber(string.match(call('LINDEX', queue, decimal(ELEMENTS_PER_EVENT * kept_events)), METADATA_SEQ))
   if due_ms < now + policy.lease_ms - policy.lease_renewal_ms then
     due_ms = now + policy.lease_ms
     call('ZADD', partition.due_healthy, decimal(due_ms), name_of_queue(queue))
@@ -74,7 +74,7 @@ local function commit_delivery(position)
   -- An attempt begins with its fencing token.
   local fits_fast_path = attempt == delivered and pool == HEALTHY and followers == 0
     and state == LEASED and is_enabled == 1 and is_restricted == 0 and generations == 1
-    and call('LLEN', queue) == 2 * (kept_events + waiting_events)
+    and call('LLEN', queue) == ELEMENTS_PER_EVENT * (kept_events + waiting_events)
     and (waiting_events == 0 or is_entitled())
   if not fits_fast_path then return '' end
 

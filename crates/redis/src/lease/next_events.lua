@@ -1,14 +1,15 @@
 -- The next events of lanes that a commit has leased again. They come with its reply, which saves a round trip.
 --@include scripts/time lanes/shared_bodies
+--@constants ELEMENTS_PER_EVENT
 
 -- `next_events` has the position of a lane in the call and its events, for each lane. `next_bodies` has the shared bodies.
 local next_events, next_bodies, body_positions = {}, {}, {}
 
 -- Returns metadata and body of each event. In place of a shared body stands its position in `next_bodies`, from 1.
 local function events_from_head(endpoint, queue, kept_events, count)
-  local first = 2 * kept_events
-  local elements = call('LRANGE', queue, decimal(first), decimal(first + 2 * count - 1))
-  for i = 1, endpoint.shares_bodies == 1 and #elements or 0, 2 do
+  local first = ELEMENTS_PER_EVENT * kept_events
+  local elements = call('LRANGE', queue, decimal(first), decimal(first + ELEMENTS_PER_EVENT * count - 1))
+  for i = 1, endpoint.shares_bodies == 1 and #elements or 0, ELEMENTS_PER_EVENT do
     local bodies, body_id = endpoint.workspace.partition.bodies, string.match(elements[i], METADATA_BODY_ID)
     if body_id ~= NO_SHARED_BODY then
       local name = bodies .. body_id

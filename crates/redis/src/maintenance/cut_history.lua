@@ -29,7 +29,7 @@ end
 
 -- Returns how many payloads were deleted, without those beyond the limit, which nobody could see.
 local function cut_payloads(lane)
-  local aside, in_queue = call('LLEN', lane.kept) / 2, is_complete(lane) and lane.kept_events or 0
+  local aside, in_queue = EventList.count(lane.kept), is_complete(lane) and lane.kept_events or 0
   local visible = math.min(aside + in_queue, policy.log_payloads)
   local excess = aside + in_queue - math.floor(visible / 2)
   if excess > 0 and aside > 0 then delete_oldest(endpoint, lane.kept, math.min(excess, aside)) end

@@ -19,7 +19,7 @@ local function delete_ended_lanes(endpoint)
   local needed_payloads = endpoint.workspace.deletes_payloads and 0 or policy.log_payloads
   for _, lane in ipairs(endpoint.lanes) do
     local number = Generations.number_of(lane)
-    local kept = math.min(lane.kept_events + call('LLEN', lane.kept) / 2, policy.log_payloads)
+    local kept = math.min(lane.kept_events + EventList.count(lane.kept), policy.log_payloads)
     kept_by_generation[number] = (kept_by_generation[number] or 0) + kept
   end
   for text in string.gmatch(ended, '[^,]+') do
@@ -32,7 +32,7 @@ local function delete_ended_lanes(endpoint)
         if Generations.number_of(lane) == generation.number then
           remember_delivered(lane)
           delete_oldest(endpoint, lane.queue, lane.kept_events)
-          delete_oldest(endpoint, lane.kept, call('LLEN', lane.kept) / 2)
+          delete_oldest(endpoint, lane.kept, EventList.count(lane.kept))
           save_hour(endpoint.key, lane.hour)
           call('HDEL', endpoint.key, lane.id, batch_size_field(lane.id))
           lane.kept_events, lane.changed = 0, false

@@ -21,7 +21,7 @@ local function repair_lanes(endpoint)
   if not may_send(endpoint) then return end
   for _, lane in ipairs(endpoint.lanes) do
     if Generations.is_oldest(lane) and not (lane.state == HELD and Health.waits_for_prober(lane)) then
-      if lane.state == HELD or lane.state == IDLE and call('LLEN', lane.queue) > 2 * lane.kept_events then
+      if lane.state == HELD or lane.state == IDLE and EventList.count(lane.queue) > lane.kept_events then
         if not is_complete(lane) then recount(lane) end
         make_ready(lane)
       elseif lane.due_ms > 0 then

@@ -13,7 +13,7 @@ endpoint.shares_bodies = args.shares_bodies and 1 or 0
 
 -- Releases the bodies of a list's events, as many as the maximum allows.
 local function release_bodies(list)
-  local count = math.min(rest, call('LLEN', list) / 2)
+  local count = math.min(rest, EventList.count(list))
   if count > 0 then delete_oldest(endpoint, list, count) end
   rest = rest - count
 end

@@ -17,7 +17,7 @@ end
 
 -- Deletes the payloads of a lane's delivered and skipped events.
 function Retention.delete_payloads(lane)
-  if is_complete(lane) then keep_newest_payloads(lane, call('LLEN', lane.kept) / 2, 0) end
+  if is_complete(lane) then keep_newest_payloads(lane, EventList.count(lane.kept), 0) end
 end
 
 -- Deletes the elements at the beginning of a list that have expired. `time_of` returns their time. An element that has not
@@ -52,7 +52,7 @@ end
 -- A payload goes when its event is older than the log's age limit. That of an event which has waited stays as long as its row,
 -- whose expiry plans the next visit.
 function Retention.delete_expired_payloads(lane)
-  local endpoint, aside = lane.endpoint, call('LLEN', lane.kept) / 2
+  local endpoint, aside = lane.endpoint, EventList.count(lane.kept)
   if aside + lane.kept_events == 0 or not is_complete(lane) then return end
   local log_age_ms = endpoint.workspace.log_age_ms
   local left = math.min(aside + lane.kept_events, policy.log_payloads)

@@ -9,9 +9,8 @@ local function waiting_at(limited, index)
   for _, lane in ipairs(limited) do
     local count = lane.waiting_events
     if index < count then
-      local first = 2 * (lane.kept_events + Footprint.sampled_position(index, count))
-      local elements = call('LRANGE', lane.queue, decimal(first), decimal(first + 1))
-      return elements[1], #(elements[2] or '')
+      local metadata, body = EventList.get(lane.queue, lane.kept_events + Footprint.sampled_position(index, count))
+      return metadata, #(body or '')
     end
     index = index - count
   end

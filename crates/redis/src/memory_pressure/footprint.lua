@@ -35,7 +35,7 @@ end
 -- Returns the average bytes of the events in a list. Redis extrapolates them from the list's first nodes.
 function Footprint.bytes_per_event(endpoint, list, events, samples_max)
   if events == 0 then return 0 end
-  local function metadata_at(index) return call('LINDEX', list, 2 * Footprint.sampled_position(index, events)) end
+  local function metadata_at(index) return EventList.metadata(list, Footprint.sampled_position(index, events)) end
   return memory_of(list, events, EVENT_BYTES) / events
     + Footprint.average_shared_bytes(endpoint, events, samples_max, metadata_at)
 end
@@ -75,7 +75,7 @@ function Footprint.of(endpoint)
   local waiting, unleased, payloads = 0, 0, 0
   for _, lane in ipairs(endpoint.lanes) do
     local each = Footprint.bytes_per_event(endpoint, lane.queue, lane.kept_events + lane.waiting_events, samples_max)
-    local leased, aside = lane.attempt == NO_ATTEMPT and 0 or 1 + lane.followers, call('LLEN', lane.kept) / 2
+    local leased, aside = lane.attempt == NO_ATTEMPT and 0 or 1 + lane.followers, EventList.count(lane.kept)
     local each_waiting = Footprint.bounded_by_size(lane, each)
     waiting = waiting + each_waiting * lane.waiting_events
     unleased = unleased + each_waiting * math.max(0, lane.waiting_events - leased)

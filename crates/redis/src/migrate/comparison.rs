@@ -12,6 +12,7 @@ use super::format_1::{self, Fields, OldKeys, unreadable};
 use crate::connection::reply::{array, corrupt, number, string};
 use crate::encoding::record::Record;
 use crate::lanes::generations::parse_list;
+use crate::schema::constants::ELEMENTS_PER_EVENT;
 use crate::schema::texts::GenerationListText;
 use crate::schema::{EndpointRecord, LaneRecord};
 
@@ -133,7 +134,8 @@ impl Migration {
                 // One count is taken from the list and one from the record, so the two must agree as well.
                 for ((_, lane), length) in lanes.iter().zip(replies) {
                     counts.waiting_events += u64::from(lane.waiting_events);
-                    counts.kept_events += (number(length)? / 2).saturating_sub(lane.waiting_events.into());
+                    let events = number(length)? / u64::from(ELEMENTS_PER_EVENT);
+                    counts.kept_events += events.saturating_sub(lane.waiting_events.into());
                 }
                 counts.changes += record.last_seq + last_row + record.enable_epoch + record.config_version;
             }

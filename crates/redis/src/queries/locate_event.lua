@@ -16,9 +16,8 @@ local function can_be_found(event) return args.finds_erased or not is_erased(eve
 
 -- Returns metadata and body of a waiting event, and its place.
 local function found_at(lane, position)
-  local first = 2 * (lane.kept_events + position)
-  local event = call('LRANGE', lane.queue, first, first + 1)
-  return event[1], event[2], place_reply{
+  local metadata, body = EventList.get(lane.queue, lane.kept_events + position)
+  return metadata, body, place_reply{
     lane = lane_name(lane), events_ahead = position, waits_for_older_lanes = not Generations.is_oldest(lane),
     retry = retry_of(lane),
   }

@@ -38,6 +38,9 @@ pub const WORKSPACE_KIND: &str = "workspace";
 pub const ENDPOINT_KIND: &str = "endpoint";
 pub const QUEUE_KIND: &str = "queue";
 
+/// In a list, an event is its metadata and its body. See `lanes/event_list.lua`.
+pub const ELEMENTS_PER_EVENT: u8 = 2;
+
 /// A value of `is_disabled` in the result of a commit.
 pub const DISABLED_EXHAUSTED: u8 = 2;
 /// A value of `is_dropped` in it.
@@ -222,6 +225,7 @@ fn stored_values() -> Vec<(&'static str, String)> {
         ("REPEATED", 3.to_string()),
         ("KEPT_EXCUSED", KEPT_EXCUSED.to_string()),
         ("DISABLED_EXHAUSTED", DISABLED_EXHAUSTED.to_string()),
+        ("ELEMENTS_PER_EVENT", ELEMENTS_PER_EVENT.to_string()),
         ("ATTEMPT_BYTES", size::<AttemptRecord>().to_string()),
         ("TOKEN_BYTES", field_size::<AttemptRecord>("token").to_string()),
         // The record `hour` is a sequence of numbers of one type: the hour and its counters.

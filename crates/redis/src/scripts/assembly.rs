@@ -55,6 +55,7 @@ includes!(
     "lanes/backlog",
     "lanes/backlog_warnings",
     "lanes/delivered",
+    "lanes/event_list",
     "lanes/generations",
     "lanes/kept",
     "lanes/lane_choice",

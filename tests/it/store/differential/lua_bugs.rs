@@ -247,8 +247,8 @@ const BATCH_BUGS: &[Bug] = &[
     (100, "if room < 0 then return followers end", "if room < 0 then return {unpack(followers, 3)} end"),
     (100, "then return 'split' end", "then end"),
     // dropped members
-    (100, "Dropped.remove_at(lane.queue, 1 + lane.followers)", "Dropped.remove_at(lane.queue, 1)"),
-    (100, "if #followers / 2 > lane.followers then", "if true then"),
+    (100, "take(lane.queue, is_head and 0 or 1 + lane.followers)", "take(lane.queue, is_head and 0 or 1)"),
+    (100, "if count > lane.followers then", "if true then"),
     // leases of followers
     (100, "if resent ~= head_resent then return followers end", ""),
     (100, "and lane.state == LEASED and lane.due_ms > now", "and lane.due_ms > now"),

@@ -1,0 +1,65 @@
+-- A list of events, such as a lane's `queue` or `kept`. Each event is two elements: its metadata, and then its body.
+--
+-- These functions count in events. The first has the position 0, and the last also -1. The fast path calculates with
+-- `ELEMENTS_PER_EVENT` instead, because Redis would create the functions on each call.
+--@include scripts/time scripts/policy
+--@constants ELEMENTS_PER_EVENT
+local EventList = {}
+
+-- Returns the number of events. It has a fraction if something other than Recadero has removed an element.
+function EventList.count(list) return call('LLEN', list) / ELEMENTS_PER_EVENT end
+
+function EventList.metadata(list, position) return call('LINDEX', list, decimal(ELEMENTS_PER_EVENT * position)) end
+
+function EventList.body(list, position) return call('LINDEX', list, decimal(ELEMENTS_PER_EVENT * position + 1)) end
+
+-- Returns the elements of up to `count` events from a position on. `count` is at least 1.
+function EventList.read(list, position, count)
+  local first = ELEMENTS_PER_EVENT * position
+  return call('LRANGE', list, decimal(first), decimal(first + ELEMENTS_PER_EVENT * count - 1))
+end
+
+-- Returns the number of events in elements that were read.
+function EventList.count_in(elements) return #elements / ELEMENTS_PER_EVENT end
+
+-- Returns metadata and body of the event at a position of such elements, or nil.
+function EventList.event_in(elements, position)
+  local first = ELEMENTS_PER_EVENT * position + 1
+  return elements[first], elements[first + 1]
+end
+
+-- Returns metadata and body of one event, or nil.
+function EventList.get(list, position) return EventList.event_in(EventList.read(list, position, 1), 0) end
+
+function EventList.replace(list, position, metadata, body)
+  call('LSET', list, ELEMENTS_PER_EVENT * position, metadata)
+  call('LSET', list, ELEMENTS_PER_EVENT * position + 1, body)
+end
+
+function EventList.push_front(list, metadata, body) call('LPUSH', list, body, metadata) end
+
+function EventList.push_back(list, metadata, body) call('RPUSH', list, metadata, body) end
+
+-- Takes an event out of the list. Returns its metadata and body.
+function EventList.take(list, position)
+  if position == 0 then return EventList.event_in(call('LPOP', list, ELEMENTS_PER_EVENT), 0) end
+  local metadata, body = EventList.get(list, position)
+  -- Redis removes from the middle of a list only by value.
+  EventList.replace(list, position, 'removed', 'removed')
+  call('LREM', list, ELEMENTS_PER_EVENT, 'removed')
+  return metadata, body
+end
+
+-- Moves the first events to the end of another list.
+function EventList.move_first(list, count, other)
+  for _ = 1, ELEMENTS_PER_EVENT * count do call('LMOVE', list, other, 'LEFT', 'RIGHT') end
+end
+
+function EventList.delete_first(list, count) call('LTRIM', list, ELEMENTS_PER_EVENT * count, -1) end
+
+function EventList.delete_last(list) call('LTRIM', list, 0, -ELEMENTS_PER_EVENT - 1) end
+
+-- Deletes what is left of the first event if the list has lost an element.
+function EventList.delete_fragment(list)
+  if call('LLEN', list) % ELEMENTS_PER_EVENT ~= 0 then call('LPOP', list) end
+end
