@@ -94,11 +94,14 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
 /// background.
 pub async fn claim(context: &WorkerContext, requests: &[ClaimRequest], requested_at: Duration) -> Vec<Claim> {
     for _ in 0..CLAIM_TRIES_MAX {
-        let mut cache: Vec<_> = requests.iter().map(|request| context.known_configs.latest(&request.lane)).collect();
+        let known: Vec<_> = requests.iter().map(|request| context.known_configs.latest(&request.lane)).collect();
+        let mut cache = known.clone();
         match context.components.store.claim_cached(requests, &mut cache).await {
             Ok(claims) => {
-                for (request, cached) in requests.iter().zip(cache) {
-                    if let Some(cached) = cached {
+                for ((request, known), cached) in requests.iter().zip(known).zip(cache) {
+                    if let Some(cached) = cached
+                        && known.is_none_or(|known| !Arc::ptr_eq(&known.config, &cached.config))
+                    {
                         context.known_configs.put(&request.lane, cached);
                     }
                 }

@@ -55,14 +55,8 @@ impl KnownConfigs {
 
     pub fn put(&self, lane: &LaneId, cached: CachedConfig) {
         let key = (lane.workspace.clone(), lane.endpoint.clone());
-        let mut cache = self.0.lock();
-        let is_same = |known: &CachedConfig| {
-            known.routing_version == cached.routing_version && Arc::ptr_eq(&known.config, &cached.config)
-        };
-        if !cache.get(&key).is_some_and(is_same) {
-            let bytes = cached.config.memory_bytes();
-            cache.put(key, cached, bytes);
-        }
+        let bytes = cached.config.memory_bytes();
+        self.0.lock().put(key, cached, bytes);
     }
 }
 
