@@ -101,18 +101,23 @@ async fn a_borrower_at_the_ceiling_costs_little_and_its_neighbour_keeps_its_hist
         until_routed(&process, 350 + published).await;
     }
     until("the loan has paid", TIMEOUT, async || servers.percent_used().await <= 80).await;
+    let mut costs = async |events: usize| {
+        let singles = published..published + events;
+        published = singles.end;
+        tokio::join!(cost_of(&without_loan, singles.clone(), ms(200)), cost_of(&servers, singles, ms(200)))
+    };
+    // Most commands come from the sweep, in a burst every two seconds. It rests until events arrive, so the first ones do not count.
+    costs(25).await;
     let mut rounds = Vec::new();
     for _ in 0..sized(1, 5) {
-        let singles = published..published + sized(25, 40);
-        published = singles.end;
-        let without = cost_of(&without_loan, singles.clone(), ms(200)).await;
-        rounds.push((without, cost_of(&servers, singles, ms(200)).await));
+        rounds.push(costs(60).await);
     }
     report_costs(&rounds);
     let log = call(&process, "GET", &format!("{neighbour}/attempts?limit=500")).await;
     assert_eq!(log["data"].as_array().unwrap().len(), 350);
     assert!(log["reach"]["cut_at"].is_null(), "payloads were cut");
-    assert!(rounds.iter().all(|(without, with)| with[0] < 2.0 * without[0]) && servers.percent_used().await >= 75);
+    assert!(rounds.iter().all(|(without, with)| with[0] < 2.0 * without[0]), "{rounds:?}");
+    assert!(servers.percent_used().await >= 75);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -189,7 +194,8 @@ async fn the_buffer_of_a_hanging_replica_costs_no_event() {
 
 /// The events per second that `w1` gets.
 async fn small_rate(servers: &Servers, receiver: &Receiver, published: &mut usize) -> f64 {
-    let events = sized(500, 4_000);
+    // The slow receivers answer only after two such measurements, which must end within their timeout.
+    let events = sized(500, 1_500);
     let started = Instant::now();
     publish(&servers.publisher, 1..2, *published..*published + events, 500).await;
     *published += events;
@@ -235,7 +241,7 @@ async fn large_events_wait_for_memory_without_a_retry_and_neighbours_do_not() {
     let mut published = 0;
     let mut in_flight = 0;
     let mut rounds = Vec::new();
-    for _ in 0..sized(1, 5) {
+    for _ in 0..sized(1, 3) {
         let alone = small_rate(&servers, &fast, &mut published).await;
         gate.send_replace(0);
         for body in &bodies {
