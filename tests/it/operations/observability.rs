@@ -36,7 +36,9 @@ async fn the_log_says_what_runs_and_what_is_in_progress_when_it_stops() {
     service.publisher.event("message.sent", "other", "e2", b"{}").await;
     receiver.wait_for(2, TIMEOUT).await;
     until("the metrics show the attempt", TIMEOUT, async || {
-        metric(&service.process, r#"recadero_deliveries_inflight{pool="slow"}"#).await > 0.0
+        // The failed attempt counts too until its commit has returned.
+        metric(&service.process, r#"recadero_deliveries_inflight{pool="healthy"}"#).await == 0.0
+            && metric(&service.process, r#"recadero_deliveries_inflight{pool="slow"}"#).await == 1.0
     })
     .await;
     until("the message is rejected", TIMEOUT, async || service.process.log().contains("message rejected")).await;
