@@ -71,8 +71,11 @@ async fn a_rejected_message_is_acknowledged_without_waiting() {
     let fixture = RouterFixture::new().await;
     publish_and_check(&fixture, 512, 1, async || {
         fixture.publish_poison("not json").await;
+        fixture.publish("acme", "acme-1").await;
         sleep(MS).await;
-        assert_eq!((fixture.broker.depth(), fixture.broker.rejected().len()), ((0, 0), 1));
+        assert_eq!((fixture.broker.depth(), fixture.broker.rejected().len()), ((0, 1), 1), "only the event waits");
+        sleep(APPEND_INTERVAL + ACK_INTERVAL).await;
+        assert_eq!(fixture.broker.depth(), (0, 0));
     })
     .await;
 }
