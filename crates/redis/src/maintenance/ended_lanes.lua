@@ -1,9 +1,10 @@
 -- The lanes of generations that have ended; see `lanes/generations.lua`.
 --@include maintenance/step dropped/dropped_list lanes/delivered lease/batch_size logs/statistics
 --@records ended_generation
+local EndedLanes = {}
 
 -- Keeps how far a lane has delivered, for the dropped events that outlast it.
-local function remember_delivered(lane)
+function EndedLanes.remember_delivered(lane)
   local list = DroppedList.of(lane.endpoint)
   if list.events == 0 then return end
   list.delivered_below = math.max(list.delivered_below, delivered_below(lane))
@@ -12,7 +13,7 @@ end
 
 -- Deletes the lanes of generations that have ended, once their last commits can no longer be repeated and newer lanes
 -- keep enough payloads.
-local function delete_ended_lanes(endpoint)
+function EndedLanes.delete(endpoint)
   local ended = call('HGET', endpoint.key, 'ended_generations')
   if not ended or ended == '' then return end
   local kept_by_generation, left = {}, {}
@@ -30,7 +31,7 @@ local function delete_ended_lanes(endpoint)
     if generation.ended_ms + policy.lease_ms <= now and newer_payloads >= needed_payloads then
       for _, lane in ipairs(endpoint.lanes) do
         if Generations.number_of(lane) == generation.number then
-          remember_delivered(lane)
+          EndedLanes.remember_delivered(lane)
           delete_oldest(endpoint, lane.queue, lane.kept_events)
           delete_oldest(endpoint, lane.kept, EventList.count(lane.kept))
           save_hour(endpoint.key, lane.hour)

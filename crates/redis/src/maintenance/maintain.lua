@@ -11,13 +11,14 @@
 --@include maintenance/step maintenance/retention maintenance/ended_lanes
 --@records certificate
 --@constants DROP_WARNING_INTERVAL_MS
+local Maintain = {}
 
 -- A discard without a step for this long has lost its process.
 local DISCARD_STALLED_MS = 5000
 
 -- Repairs lanes that nothing else would find: held ones that may send again, for example because other plans include
 -- webhooks now, idle ones with events, and ones that are missing from the set of due lanes.
-local function repair_lanes(endpoint)
+function Maintain.repair_lanes(endpoint)
   if not may_send(endpoint) then return end
   for _, lane in ipairs(endpoint.lanes) do
     if Generations.is_oldest(lane) and not (lane.state == HELD and Health.waits_for_prober(lane)) then
@@ -32,7 +33,7 @@ local function repair_lanes(endpoint)
 end
 
 -- Whether events wait because of the endpoint's rate or a gentle start.
-local function is_paced(endpoint, events)
+function Maintain.is_paced(endpoint, events)
   if endpoint.is_restricted == 0 or events == 0 or not may_send(endpoint) then return false end
   local health = Health.of(endpoint)
   local next_token_us = health.taken_until_us - (math.max(health.burst, 1) - 1) * health.interval_us
@@ -40,7 +41,7 @@ local function is_paced(endpoint, events)
 end
 
 -- Ranks the endpoint among those of the partition whose lanes have events.
-local function rank(endpoint, events, oldest_ms, paced)
+function Maintain.rank(endpoint, events, oldest_ms, paced)
   local partition, path = endpoint.workspace.partition, endpoint_path(endpoint)
   if events > 0 then
     call('ZADD', partition.backlogs, events, path)
@@ -57,14 +58,14 @@ local function rank(endpoint, events, oldest_ms, paced)
 end
 
 -- A head that was tried is left to its retries, unless the endpoint is disabled or paused.
-local function may_head_expire(lane) return not is_leased(lane) and (lane.is_tried == 0 or not may_send(lane.endpoint)) end
+function Maintain.may_head_expire(lane) return not is_leased(lane) and (lane.is_tried == 0 or not may_send(lane.endpoint)) end
 
 -- Plans the visits for the waiting and the dropped events. Healthy lanes change without a request, so they are watched.
-local function plan_for_events(endpoint)
+function Maintain.plan_for_events(endpoint)
   local list = DroppedList.of(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if lane.waiting_events > 0 and not is_stuck(lane) then plan(endpoint, now) end
-    local first = lane.waiting_events > 0 and clock.may_expire and Dropped.first_droppable(lane, may_head_expire)
+    local first = lane.waiting_events > 0 and clock.may_expire and Dropped.first_droppable(lane, Maintain.may_head_expire)
     if first then plan(endpoint, math.max(first.at_ms, list.restored_ms) + policy.backlog_age_ms) end
   end
   if clock.may_expire and policy.may_hold == 1 and list.unwarned_since_ms > 0 then
@@ -74,7 +75,7 @@ local function plan_for_events(endpoint)
 end
 
 -- Warns once of the expiry of the endpoint's client certificate. Returns whether it did.
-local function warn_of_expiry(endpoint)
+function Maintain.warn_of_expiry(endpoint)
   local fields = call('HMGET', endpoint.key, 'certificate', 'warned_certificate')
   local certificate = fields[1]
   if not certificate or certificate == fields[2] then return false end
@@ -91,7 +92,7 @@ local function warn_of_expiry(endpoint)
 end
 
 -- Returns how many events were deleted from the full dropped list since the last visit.
-local function take_overflowed(endpoint)
+function Maintain.take_overflowed(endpoint)
   local list = DroppedList.of(endpoint)
   local count = list.overflowed
   list.overflowed = 0
@@ -99,7 +100,7 @@ local function take_overflowed(endpoint)
   return count
 end
 
-local function maintain(endpoint)
+function Maintain.visit(endpoint)
   if not exists(endpoint) then forget_visits(endpoint.workspace.partition, endpoint_path(endpoint)) end
   -- An endpoint whose lanes have changed is left to the next pass.
   if Generations.refusal_of(endpoint) then return nil end
@@ -119,12 +120,13 @@ local function maintain(endpoint)
     return true
   end
   if sum_backlog(endpoint.lanes) > 0 then
-    endpoint.expired_events = Dropped.drop_oldest(endpoint.lanes, rest, 'backlog_age', true, is_expired, may_head_expire)
+    endpoint.expired_events =
+      Dropped.drop_oldest(endpoint.lanes, rest, 'backlog_age', true, is_expired, Maintain.may_head_expire)
     rest = rest - endpoint.expired_events
   else
     call('UNLINK', endpoint.resent)
   end
-  repair_lanes(endpoint)
+  Maintain.repair_lanes(endpoint)
   Dropped.repair(endpoint)
   if clock.may_expire then
     if list.events > 0 then Retention.delete_expired_dropped(endpoint) end
@@ -139,19 +141,19 @@ local function maintain(endpoint)
   if endpoint.workspace.deletes_payloads then
     for _, lane in ipairs(endpoint.lanes) do Retention.delete_payloads(lane) end
   end
-  delete_ended_lanes(endpoint)
+  EndedLanes.delete(endpoint)
   local events, bytes = sum_backlog(endpoint.lanes)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
   local may_lose = is_inactive(endpoint) or Behind.is_behind_or_postponed(endpoint)
   local evictable = may_lose and bytes + DroppedList.of(endpoint).bytes or 0
-  local paced = is_paced(endpoint, events)
+  local paced = Maintain.is_paced(endpoint, events)
   local oldest_ms = oldest_event_ms(endpoint)
-  rank(endpoint, events, oldest_ms, paced)
+  Maintain.rank(endpoint, events, oldest_ms, paced)
   warn_of_filling(endpoint, events, bytes)
-  measure_progress(endpoint, events, oldest_ms)
-  local is_warned = warn_of_expiry(endpoint)
-  plan_for_events(endpoint)
+  Readings.measure_progress(endpoint, events, oldest_ms)
+  local is_warned = Maintain.warn_of_expiry(endpoint)
+  Maintain.plan_for_events(endpoint)
   if not clock.may_expire then plan(endpoint, clock.suspended_until_ms) end
   if rest == 0 or paced or endpoint.has_new_oldest then plan(endpoint, now) end
   local discard = discard_of(endpoint)
@@ -159,7 +161,7 @@ local function maintain(endpoint)
   return visited_reply{
     has_stalled_discard = discard and math.abs(now - discard.step_ms) >= DISCARD_STALLED_MS,
     oldest_ms = oldest_ms, may_send = may_send(endpoint), evictable_bytes = evictable, is_paced = paced, is_warned = is_warned,
-    overflowed = take_overflowed(endpoint),
+    overflowed = Maintain.take_overflowed(endpoint),
     footprint = Footprint.of(endpoint), is_entitled = is_entitled(endpoint.workspace),
   }
 end
@@ -167,7 +169,7 @@ end
 -- Redis does not undo what a script has written before an error. So what was done for a damaged endpoint is saved too.
 local results, intact = {}, {}
 for i, endpoint in ipairs(endpoints) do
-  local is_intact, state = pcall(maintain, endpoint)
+  local is_intact, state = pcall(Maintain.visit, endpoint)
   if is_intact then
     intact[#intact + 1] = endpoint
   else

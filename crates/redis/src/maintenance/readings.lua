@@ -2,18 +2,19 @@
 --@include lanes/backlog
 --@records readings
 --@constants PROGRESS_AFTER_MS PROGRESS_PERIOD_MS PROGRESS_EVENTS_MIN
+local Readings = {}
 
 -- Whether a lane waits because of an egress outage.
-local function has_postponed_lane(endpoint)
+function Readings.has_postponed_lane(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if lane.state == WAITING and lane.due_ms > now and token_of(lane.attempt) ~= NO_TOKEN then return true end
   end
   return false
 end
 
-local function measure_progress(endpoint, waiting, oldest_ms)
+function Readings.measure_progress(endpoint, waiting, oldest_ms)
   local is_late = waiting > 0 and oldest_ms + PROGRESS_AFTER_MS <= now
-  if not is_late or not may_send(endpoint) or has_postponed_lane(endpoint) then
+  if not is_late or not may_send(endpoint) or Readings.has_postponed_lane(endpoint) then
     call('HDEL', endpoint.key, 'readings')
     return
   end

@@ -171,7 +171,7 @@ fn defined_by(statement: &str) -> Option<&str> {
 
 /// The names in some code, with the fields that follow them: `Health.save` is one.
 fn dotted_names(code: &str) -> impl Iterator<Item = &str> {
-    code.split(|character| character != '.' && ends_name(character))
+    code.split(|character| character != '.' && ends_name(character)).flat_map(|names| names.split(".."))
 }
 
 /// Leaves out the functions and tables that a script includes but does not use. Redis would create them on each call.
@@ -182,8 +182,11 @@ fn without_unused(text: &str) -> String {
     let mut used_names = BTreeSet::new();
     for statement in &statements {
         if defined_by(statement).is_none_or(|name| used_names.contains(name)) {
-            used_names.extend(statement.split(ends_name));
-            used_names.extend(dotted_names(statement));
+            for name in dotted_names(statement) {
+                // `Health.save` also uses `Health`, but not `save`.
+                used_names.insert(name);
+                used_names.extend(name.split('.').next());
+            }
             kept.push(statement.as_str());
         }
     }
@@ -371,7 +374,8 @@ mod tests {
     #[test]
     fn a_table_keeps_only_its_used_functions_and_is_left_out_without_any() {
         let used = "local Used = {}\n\nfunction Used.save() end\n";
-        let unused = "function Used.load() end\nlocal Unused = {}\nfunction Unused.save() Used.load() end\n";
+        let unused =
+            "function Used.load() end\nlocal Other = {}\nfunction Other.save() end\nlocal function save() end\n";
         assert_eq!(without_unused(&format!("{used}{unused}Used.save()\n")), format!("{used}Used.save()\n"));
     }
 
