@@ -16,7 +16,8 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     generate(options.shell, &mut super::Cli::command(), "recadero", &mut script);
     let mut script = String::from_utf8(script)?;
     if options.shell == Shell::Bash {
-        // Linux limits an argument or a variable to 128 KiB, and almost half of this script is indentation.
+        // Shortens the indentation, which is almost half of the script. The script can then be passed to a shell in an
+        // argument or an environment variable, which Linux limits to 128 KiB.
         script = script.replace("    ", " ");
     }
     super::output::print(&script)

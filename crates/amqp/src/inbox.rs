@@ -20,9 +20,10 @@ use parking_lot::Mutex;
 use recadero_core::message::{Message, Tag};
 use recadero_core::publisher::BrokerError;
 
-/// Maximum memory of the messages of a connection. The largest event leaves room for others.
+/// Maximum memory of the messages of a connection. It exceeds the largest event, so that other messages fit beside one.
 pub(super) const MEMORY_BYTES_MAX: usize = 20 << 20;
-/// The largest body that is kept whole, except for a replay. It is the highest `RECADERO_MAX_EVENT_BYTES`.
+/// The largest body that is kept whole: the highest allowed value of `RECADERO_MAX_EVENT_BYTES`. The limit does not apply
+/// when rejected messages are replayed, or listed with their bodies.
 pub(super) const BODY_BYTES_MAX: usize = 16 << 20;
 
 /// The inboxes of one connection, by channel.
@@ -41,7 +42,8 @@ pub(super) struct Inbox {
     pub(super) body_bytes_max: usize,
     /// How many parts of bodies have arrived. It shows that a large message is on its way.
     pub(super) parts: AtomicUsize,
-    /// Recadero's exchange for events, if the queue has events. A message from another exchange gets its source noted.
+    /// The name of Recadero's exchange for events. It is set only for a router's consumer. If a message comes from another
+    /// exchange, that exchange is recorded as its source.
     pub(super) own_exchange: OnceLock<String>,
     inboxes: Arc<Inboxes>,
 }
@@ -93,7 +95,7 @@ impl Inboxes {
 }
 
 impl Inbox {
-    /// Whether a message that was published to this exchange has a source. The default exchange is none.
+    /// Whether this exchange counts as a source. Recadero's own exchange and RabbitMQ's default exchange do not.
     pub(super) fn is_source(&self, exchange: &[u8]) -> bool {
         self.own_exchange.get().is_some_and(|own| own.as_bytes() != exchange && !exchange.is_empty())
     }

@@ -11,11 +11,13 @@
 //! All pages follow these rules:
 //!
 //! - The content security policy forbids inline code, `eval` and forms to other sites. Forms need the same origin and a
-//!   MAC of the session. The cookie is `SameSite=Lax`, because `Strict` would not survive the platform's link.
+//!   MAC of the session. The cookie is `SameSite=Lax`, because a browser does not send a `Strict` cookie when the user
+//!   arrives by a link from the platform's site.
 //! - Untrusted text is escaped, including direction marks, and cut to keep a page below 200 KB. Only the form of a
 //!   webhook can be larger: it has a checkbox for each event type, so that it works without scripts. With more than 30
 //!   types, their groups are folded, a field filters them, and one checkbox subscribes to a whole group.
-//! - Nothing moves while someone reads. An action first says how many events it affects.
+//! - A part of a page does not refresh while someone uses it.
+//! - Before an action runs, the page says how many events it affects.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

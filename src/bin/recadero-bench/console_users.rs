@@ -73,7 +73,8 @@ impl Readers {
         Ok(Self { pages, tasks })
     }
 
-    /// Starts `count` followers instead, distributed evenly over the workspaces and over their pause.
+    /// Starts `count` API clients that each poll the event log of a workspace. They are spread evenly over the workspaces, and
+    /// their first requests are spread over one polling interval.
     pub fn follow(console: &Console, plan: Plan, workspaces: u64, count: u32) -> anyhow::Result<Self> {
         let client = recadero_http::client(REQUEST_TIMEOUT, recadero_http::Trust::Only(None))?.no_proxy().build()?;
         let pages = Arc::new(AtomicU64::new(0));

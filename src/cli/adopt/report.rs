@@ -7,7 +7,7 @@ use recadero_redis::{Adoption, Survey};
 
 use crate::config::StoreSettings;
 
-/// What lost data can have undone, with the entries of the audit log that record it.
+/// The kinds of change that an operator may have to repeat after a loss of data, each with its actions in the audit log.
 const TO_REPEAT: [(&str, &[AuditAction]); 5] = [
     ("erasures of contacts", &[AuditAction::ContactErased]),
     ("deletions", &[AuditAction::WorkspaceDeleted, AuditAction::EndpointDeleted]),

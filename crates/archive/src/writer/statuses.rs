@@ -1,7 +1,8 @@
-//! What a process knows of all journals. The writer and the limit of the buffer share it.
+//! The cached status of every journal. Two tasks share it: one writes the archive, and one limits the journals' total size.
 //!
-//! Each look reads the journals that this process owns, and those that are late. It needs the others only for their total size, so
-//! it reads them less often while that is far from the limit.
+//! Each call of `look` refreshes the journals that this process owns, and those that are late: their first record has waited
+//! for the archive's interval or longer. The others matter only for the total size, so they are read less often while that
+//! is far from the limit.
 
 use std::time::Duration;
 
@@ -54,7 +55,7 @@ impl<'a> Statuses<'a> {
         self.latest.borrow().clone()
     }
 
-    /// Reads the journals that are own, late or missing.
+    /// Reads the status of each journal that this process owns, that is late, or that is not in `journals`.
     async fn refresh(&self, mut journals: Vec<JournalStatus>) -> Vec<JournalStatus> {
         let interval_ms = millis(self.archive.parts.policy.interval);
         let is_own = |journal: &JournalStatus| self.owner.is_some_and(|owner| owner.owns(journal.partition));

@@ -1,4 +1,5 @@
-//! What works in place of a URL on the user's own computer, which deliveries cannot reach.
+//! Advice for a user who enters a URL such as `http://localhost:3000`. Deliveries cannot reach the user's computer, so the
+//! form suggests `recadero listen` or a tunnel.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -49,7 +50,8 @@ impl LocalUrl {
     }
 }
 
-/// Refuses `localhost` like its address, where the API accepts it because it resolves no names.
+/// Refuses a URL with the host `localhost` if `127.0.0.1` is forbidden. The API's own check can accept such a URL, because
+/// that check does not resolve host names.
 pub fn check_name(service: &Service, typed: &str) -> Result<(), Problem> {
     if let Some((mut url, address)) = parse(typed)
         && fields::url(&service.guard, typed).is_ok()

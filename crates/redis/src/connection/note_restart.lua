@@ -1,6 +1,8 @@
--- Notes which process of the server has the data.
+-- Returns whether Redis was restarted, by comparing its `run_id` with the stored one. The first call stores the id. After a
+-- restart, the key stays empty until the caller has handled the restart and stores the new id.
 --
--- The two writes are a transaction in the append-only file. This ends a transaction that a crash has left open there.
+-- The script writes twice so that Redis encloses the writes in MULTI and EXEC in the append-only file. That EXEC also ends
+-- any transaction that a crash has left open there.
 --
 --@flags allow-oom
 local previous = redis.call('GET', args.key)

@@ -3,9 +3,10 @@
 //! Receivers may have seen the numbers of the lost appends, and Redis cannot say which those were. So the numbers
 //! *jump*: each endpoint continues far beyond any number that it can have used. `jump_target.lua` says where.
 //!
-//! A script that numbers events gets what this process has seen of the partition, and refuses if an append is missing. The
-//! next check of the identities then begins a jump: the partition accepts no events until the numbers of all its endpoints
-//! have jumped. Any process ends a jump that it finds.
+//! Each partition counts its appends. A process passes the counts that it has seen to every script that numbers events, and
+//! the script fails if Redis lacks one of those appends. The next check for lost data (`identity.rs`) then begins a jump:
+//! the partition accepts no events until the numbers of all its endpoints have jumped. Any process that finds an unfinished
+//! jump completes it.
 //!
 //! Rejected: a lowest number in the partition, which each append would apply. New endpoints would not begin at 1.
 
@@ -20,7 +21,8 @@ use super::survey::workspaces_after;
 use crate::RedisStore;
 use crate::scripts::Call;
 
-/// The maximum number of endpoints in one call. An adoption also rewrites their recent rows.
+/// The maximum number of endpoints in one call. It is small because the script of `recadero adopt` also rewrites the
+/// recent rows of each endpoint's attempts log.
 const ENDPOINTS_PER_CALL: usize = 16;
 
 impl RedisStore {

@@ -1,5 +1,7 @@
--- Applies a change of a workspace to one of its endpoints: makes held lanes ready, after the plan includes webhooks again,
--- and sets the rate, if the endpoint has none of its own.
+-- Applies a change of a workspace to one of its endpoints: its plan, or its default rate limit.
+--
+-- Lanes are held while the customer's plan does not include webhooks. When it includes them again, the lanes become ready.
+-- An endpoint without a rate limit of its own gets the default.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect releasing visits

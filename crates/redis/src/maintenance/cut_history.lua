@@ -27,7 +27,8 @@ local function cut_failures(list)
   return count - kept
 end
 
--- Returns how many payloads were deleted, without those beyond the limit, which nobody could see.
+-- Deletes the older half of the payloads that the log shows for a lane, and returns their number. Payloads beyond
+-- `policy.log_payloads` are deleted too. They are not counted, because the log does not show them.
 local function cut_payloads(lane)
   local aside, in_queue = EventList.count(lane.kept), is_complete(lane) and lane.kept_events or 0
   local visible = math.min(aside + in_queue, policy.log_payloads)

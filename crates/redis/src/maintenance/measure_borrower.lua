@@ -1,4 +1,5 @@
--- Measures the backlog of a borrower. Within the plain limits, the endpoint stops being one.
+-- Measures the backlog of a borrower: an endpoint that uses spare memory to exceed the backlog limits. If the endpoint is
+-- within the limits again, it is removed from the borrowers.
 --
 --@flags allow-oom
 --@keys partition key bodies body_uses borrowers visits
@@ -9,7 +10,8 @@
 local endpoint = endpoints[1]
 local borrowers, path = endpoint.workspace.partition.borrowers, endpoint_path(endpoint)
 
--- Relief must not wait for events that somebody has deleted.
+-- Corrects the counts if somebody has deleted events directly in Redis. Otherwise eviction would expect to free memory by
+-- dropping events that do not exist.
 local is_corrected = DroppedList.is_readable(endpoint) and Dropped.repair(endpoint)
 for _, lane in ipairs(limited_lanes(endpoint)) do
   if not is_complete(lane) then

@@ -39,12 +39,13 @@ pub(super) const FORMAT: u64 = 1;
 /// The number of sets of seen ids. One of them is not in use.
 pub(super) const SEEN_SETS: u64 = 6;
 
-/// How long a secret signed after its rotation.
+/// How long the previous secret still signs requests after a rotation, in format 1.
 pub(super) const OVERLAP_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// From this partition on, the hash tag is the same in both formats, and so are the names of some keys.
 const SAME_TAG_FROM: u16 = 1_000;
-/// What the names of the old keys of such partitions begin with, once they are set aside.
+/// The migration sets the old keys of such partitions aside: it renames them with this prefix after the hash tag, so that
+/// they do not collide with the new keys.
 const SET_ASIDE: &str = "format1:";
 
 /// The number of small items that one command reads.
@@ -60,7 +61,7 @@ pub(super) struct OldKeys {
 /// What a key of a partition is.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Key<'a> {
-    /// With its name in the partition.
+    /// A key of format 1. The text is its name without prefixes and hash tag, such as `outbox`.
     Old(Partition, &'a str),
     New(Partition),
     Fence,

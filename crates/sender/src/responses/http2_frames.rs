@@ -1,8 +1,8 @@
 //! Reads received HTTP/2 frames, to count them and to decide whether a request may be repeated (RFC 9113, section 4.1).
 //!
-//! h2 reports if a request was not processed. But it reports the same error for a request that may have been processed
-//! and for one whose connection simply ended. The frames that make the difference are therefore recorded as they
-//! arrive. Only frame headers are parsed.
+//! The h2 crate reports when a server says that it has not processed a request. Other requests fail with the same error when
+//! their connection ends, even if there are signs that the server has processed them. This module records two such signs: a
+//! `GOAWAY` frame, and response headers that have only partly arrived. Only frame headers are parsed.
 
 use crate::kept_connections::connection::ConnectionState;
 
