@@ -53,8 +53,8 @@ local function lease_next(queue, record, endpoint_record, delivered, due_ms, kep
     make_lease(attempt, enable_epoch, HEALTHY, config_version, kept_events, waiting_events)
 end
 
--- Commits the next delivery. Returns its result, and whether the log has too many rows. The result is empty if the case is not
--- the usual one. Then nothing was written.
+-- Commits the next delivery. Returns its result, and whether the log has too many rows. The result is empty if it does not fit
+-- the fast path. Then nothing was written.
 local function commit_delivery(position)
   local partition_at, workspace_at, endpoint_at, lane_at, lane_id, behind_place =
     fields_of_place(args.places, 'partition_at workspace_at endpoint_at lane_at lane_id', place_at)

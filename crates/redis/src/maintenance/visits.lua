@@ -1,7 +1,7 @@
 -- When maintenance has to visit an endpoint.
 --
 -- The sorted set `visits` has each endpoint with the time at which something is due. A visit plans the next one; see
--- `maintain.lua`. Scripts that make something due earlier request a visit. The usual way of an event requests none:
+-- `maintain.lua`. Scripts that make something due earlier request a visit. The fast path requests none:
 -- `due_visits.lua` finds the healthy lanes that stay busy.
 --
 -- The field `visits_planned_for` of the partition's hash has the limits with which all endpoints were visited.
