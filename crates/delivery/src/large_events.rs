@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -111,6 +112,10 @@ pub async fn wait(context: &WorkerContext, lease: Box<Lease>, bytes: usize) {
     let _ = context.components.store.postpone(&[(lane.clone(), token)], WAIT).await;
     context.large_events.state.lock().add_waiting(&lane, token, bytes);
     context.large_events.has_changed.notify_one();
+    // At shutdown, `run` may have given back the waiting lanes before this one was among them.
+    if context.draining.load(Ordering::SeqCst) {
+        let _ = context.components.store.give_back(&lane, token).await;
+    }
 }
 
 /// Resumes lanes and extends the waits of the others, until `stop`. Then it leaves them all to other processes.

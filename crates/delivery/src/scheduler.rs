@@ -253,10 +253,10 @@ impl Scheduler {
         };
         let _ = tokio::time::timeout_at(until, reservations_ended).await;
         // From now on, a task that cannot send its event gives back its leases itself. Events that are already in the
-        // channel are handled here.
+        // channel are handled here. Unlike `try_recv`, `recv` also waits for one that another thread is just sending.
         self.events.1.close();
         let mut leases: Vec<_> = self.lanes.deferred_leases().collect();
-        while let Ok(event) = self.events.1.try_recv() {
+        while let Some(event) = self.events.1.recv().await {
             match event {
                 SchedulerEvent::Claimed { claims, .. } => leases.extend(claims::leases(&claims)),
                 SchedulerEvent::PreLeased { leases: pre_leases, .. } => {

@@ -109,9 +109,6 @@ async fn deliver(
         if let Some(bytes) = large_bytes
             && memory.is_none()
         {
-            if context.draining.load(Ordering::Relaxed) {
-                return give_back(context, &lease).await;
-            }
             large_events::wait(context, lease, bytes).await;
             return Yielded::NothingToDo;
         }

@@ -373,3 +373,16 @@ async fn shutdown_waits_for_appends_in_progress() {
     running.await.unwrap();
     assert_eq!(count_due(&fixture.store).await, 1, "the lease was given back before the scheduler ended");
 }
+
+#[tokio::test]
+async fn a_lane_that_begins_to_wait_for_memory_during_a_shutdown_is_given_back() {
+    let fixture = SchedulerFixture::new(16).await;
+    let reservation = fixture.reserve().expect("permits are free");
+    let lease = append(&fixture.store, "1", reservation.permits()).await.remove(0).lease(Arc::new(endpoint_config(1)));
+    reservation.use_pre_leases(vec![]);
+    let context = fixture.scheduler.context();
+    fixture.scheduler.run(stopped()).await;
+    assert_eq!(count_due(&fixture.store).await, 0);
+    crate::large_events::wait(&context, Box::new(lease), 1 << 20).await;
+    assert_eq!(count_due(&fixture.store).await, 1);
+}
