@@ -3,7 +3,7 @@
 mod clock;
 mod stops;
 
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::figures::format_duration;
 use super::installation::{Installation, create_endpoints, delivered, until_idle};
@@ -31,6 +31,18 @@ async fn servers(delay: Duration) -> (Redis, Rabbit, Receiver) {
     let receiver = Receiver::start(move |_| Response::ok().after(delay)).await;
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     (redis, rabbit, receiver)
+}
+
+/// A healthy lane without a rate is due in the future only while it is leased.
+async fn leased_lanes(redis: &Redis) -> Vec<String> {
+    let future = format!("({}", UNIX_EPOCH.elapsed().unwrap().as_millis());
+    let keys: Vec<String> = redis::from_redis_value(redis.cli(&["KEYS", "*:due_healthy"]).await).unwrap();
+    let mut lanes = Vec::new();
+    for key in &keys {
+        let leased = redis.cli(&["ZRANGEBYSCORE", key, &future, "+inf"]).await;
+        lanes.extend(redis::from_redis_value::<Vec<String>>(leased).unwrap());
+    }
+    lanes
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -68,6 +80,7 @@ async fn a_sigterm_drains_without_any_repeat() {
     let start = Instant::now();
     assert_eq!(process.term(DRAIN_TIMEOUT).await, 0, "exit status");
     let elapsed = start.elapsed();
+    assert_eq!(leased_lanes(&redis).await, Vec::<String>::new(), "the process has given back its leases");
 
     process.restart().await;
     let ledger = traffic.finish().await;
