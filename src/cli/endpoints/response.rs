@@ -25,6 +25,8 @@ pub fn body(json: &[u8]) -> Result<Value, Error> {
             let patterns: BTreeMap<String, PatternJson> = serde_json::from_str(json)?;
             Ok(patterns.into_iter().map(|(event_type, pattern)| (event_type, pattern.to_value())).collect())
         }
+        // Customers choose the names, and the parser of a `Value` gives one name a special meaning.
+        "metadata" => serde_json::from_str::<BTreeMap<String, String>>(json).map(Value::from_iter),
         _ => serde_json::from_str(json),
     };
     let members = members.into_iter().map(|(name, json)| member(&name, json.get()).map(|value| (name, value)));
@@ -100,5 +102,16 @@ impl IntoDeserializer<'_, Error> for KnownFields {
 
     fn into_deserializer(self) -> Self {
         self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn metadata_can_have_any_name() {
+        let page = r#"{"data":[{"metadata":{"$serde_json::private::RawValue":"text"}}]}"#;
+        assert_eq!(body(page.as_bytes()).expect("a page").to_string(), page);
     }
 }

@@ -79,6 +79,14 @@ fn a_mistake_has_its_place_and_its_cause() {
     }
 }
 
+#[test]
+fn unprintable_characters_are_read_as_they_were_written() {
+    for text in ["\u{fffe}", "a\u{ffff}", "\u{ffff}\0\u{7f}\u{85}\u{9f}", &"\u{ffff}".repeat(1_300)] {
+        let value = json!({text: text});
+        assert_eq!(read::<Value>(&write(&value).unwrap()), Ok(value));
+    }
+}
+
 fn values() -> impl Strategy<Value = Value> {
     let text =
         prop_oneof!["[-+0-9._:exXo]{0,6}", "[yY]|[nN][oO]|on|null|True|~|<<", "[ -~\n\u{a0}ñ\u{2028}\u{feff}🦀]{0,12}"];

@@ -5,12 +5,15 @@ use std::rc::Rc;
 
 use recadero_core::json::NESTING_MAX;
 use recadero_core::parsing::input::mistake::Mistake;
-use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, StrInput, Tag};
+use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, StrInput, Tag, options};
 
 use super::syntax::{self, QUOTE, TOO_DEEP};
 
 /// How much aliases may add to a file, in bytes. A few lines of nested aliases could otherwise fill the memory.
 const ALIAS_BYTES_MAX: usize = 256 << 20;
+
+/// The longest name of a field, with its escapes. YAML allows 1,024, but names in metadata and patterns can be longer.
+const NAME_CHARS_MAX: usize = 32 << 10;
 
 /// What a value counts for beside its text.
 const NODE_BYTES: usize = 16;
@@ -78,7 +81,8 @@ impl Node {
 /// Parses a file with one document. Empty ones around it do not count. Also returns the bytes that its aliases stand for.
 pub fn parse(text: &str) -> Result<(Rc<Node>, usize), Mistake> {
     let text = syntax::with_plain_indentation(text);
-    let mut builder = Builder { parser: Parser::new_from_str(&text), anchors: BTreeMap::new(), alias_bytes: 0 };
+    let parser = Parser::new_from_str_with_options(&text, options! { simple_key_max_lookahead: NAME_CHARS_MAX });
+    let mut builder = Builder { parser, anchors: BTreeMap::new(), alias_bytes: 0 };
     let mut document = None;
     loop {
         match builder.next()? {
