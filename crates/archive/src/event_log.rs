@@ -85,7 +85,7 @@ impl Archive {
         let passed =
             next.unwrap_or_default().at_ms..query.cursor.map_or(u64::MAX, |cursor| cursor.at_ms.saturating_add(1));
         let page = page(&view, listed, passed).await?;
-        Ok(Some(EventPage { next, has_more: true, is_incomplete: true, ..page }))
+        Ok(Some(EventPage { next, has_more: true, has_unread_records: true, ..page }))
     }
 }
 
@@ -146,9 +146,8 @@ async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
         page.gaps.insert(0, Gap { since_ms, until_ms: kept_since_ms, records: 0 });
     }
     // What the tail has no room for comes later too, so it is no gap.
-    let is_late = !page.has_more && (awaited.is_some() || view.tail.is_cut_short());
-    let is_incomplete = page.is_incomplete || !page.gaps.is_empty() || is_late;
-    Ok(EventPage { next: Some(next), has_expired, is_incomplete, ..page })
+    let has_unread_records = !page.has_more && (awaited.is_some() || view.tail.is_cut_short());
+    Ok(EventPage { next: Some(next), has_expired, has_unread_records, ..page })
 }
 
 /// The position up to which the view has every record. A file that is newer than the tail may be listed without its predecessor.
@@ -218,7 +217,7 @@ async fn page(view: &View<'_>, listed: Listed, passed: Range<u64>) -> Result<Eve
         next: None,
         has_more: listed.has_more,
         has_stopped_early: listed.has_stopped_early,
-        is_incomplete: !gaps.is_empty() || events.iter().any(|event| event.is_incomplete),
+        has_unread_records: false,
         events,
         gaps,
         has_expired: false,

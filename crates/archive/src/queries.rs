@@ -54,10 +54,6 @@ const EVENT_ATTEMPTS_MAX: usize = 1_000;
 
 #[async_trait]
 impl archive::Archive for Archive {
-    fn partition_count(&self) -> u16 {
-        self.parts.partitions
-    }
-
     async fn logged_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> store::Result<EventPage> {
         if query.is_ascending {
             return match self.within_limits(&self.follows, workspace, self.follow(workspace, query)).await {
@@ -182,8 +178,8 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     // An id can return after the dedupe window. The latest event counts.
     keys.extend(queued.pop());
     let mut entries = view.scan_for(&keys).await?;
-    let mut found =
-        ArchivedEvent { erased_ms: view.erased_ms, kept_since_ms: view.kept_since_ms(), ..ArchivedEvent::default() };
+    let kept_since_ms = view.kept_since_ms().max(view.coverage.began_ms);
+    let mut found = ArchivedEvent { erased_ms: view.erased_ms, kept_since_ms, ..ArchivedEvent::default() };
     for key in &keys {
         let Some(entry) = entries.get(key).await? else { continue };
         let Some(entry) = view.privacy.apply(entry)? else { continue };
@@ -203,6 +199,7 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
         return Err(view.may_have_event());
     }
     found.is_incomplete = view.skipped_periods.has_any_since(found.received_ms);
+    found.gaps = view.expected_gaps(&(found.received_ms..u64::MAX)).await?;
     Ok(found)
 }
 

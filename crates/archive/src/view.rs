@@ -92,14 +92,19 @@ impl Archive {
 
     async fn view<'a>(&'a self, partition: Partition, workspace: &'a WorkspaceId, extent: Extent) -> Result<View<'a>> {
         let began_at = Instant::now();
-        // Erasures and records move from the store to a file, so the store is read first.
-        let (waiting, erased_ms) = self.journal()?.waiting_erasures(workspace).await?;
-        let retention = self.parts.store.workspace(workspace).await?.unwrap_or_default().retention;
-        let (tail, since_ms) = match extent {
-            Extent::Files => (Arc::default(), 0),
-            Extent::FilesAndTail => (self.tail(partition, workspace).await?, 0),
-            Extent::FilesSince(since_ms) => (Arc::default(), since_ms),
+        let since_ms = if let Extent::FilesSince(since_ms) = extent { since_ms } else { 0 };
+        let tail = async {
+            match extent {
+                Extent::FilesAndTail => self.tail(partition, workspace).await,
+                Extent::Files | Extent::FilesSince(_) => Ok(Arc::default()),
+            }
         };
+        // Erasures and records move from the store to a file, so the store is read first.
+        let (erasures, settings, tail) =
+            join3(self.journal()?.waiting_erasures(workspace), self.parts.store.workspace(workspace), tail).await;
+        let (waiting, erased_ms) = erasures?;
+        let retention = settings?.unwrap_or_default().retention;
+        let tail = tail?;
         let status = self.status(partition).await?;
         let listing = self.current_listing(&status).await?;
         let coverage = self.coverage(&status, &listing)?;

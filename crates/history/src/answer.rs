@@ -146,9 +146,11 @@ impl Missing {
         self.periods.retain(|(_, other)| *other != cause);
     }
 
-    /// What both of two sources lack.
+    /// What both of two sources lack, and what either could not read.
     pub(crate) fn in_both(self, other: Self) -> Self {
+        let is_unreadable = self.has(Cause::Unreadable) || other.has(Cause::Unreadable);
         let mut both = Self { periods: Vec::new(), failure: self.failure.or(other.failure) };
+        both.add_if(is_unreadable, Cause::Unreadable);
         for (period, cause) in &self.periods {
             for (other_period, other_cause) in &other.periods {
                 let overlap = period.start.max(other_period.start)..period.end.min(other_period.end);
@@ -220,8 +222,13 @@ impl Missing {
         self.periods.iter().find(|(_, cause)| *cause == Cause::Expired).map(|(period, _)| period.end)
     }
 
+    /// Nothing is missing from this time on.
+    pub(crate) fn end_ms(&self) -> u64 {
+        self.periods.iter().map(|(period, _)| period.end).max().unwrap_or(0)
+    }
+
     /// The last moment of which anything may be missing.
-    pub(crate) fn until_ms(&self) -> Option<u64> {
-        self.periods.iter().map(|(period, _)| period.end - 1).max()
+    pub fn until_ms(&self) -> Option<u64> {
+        self.end_ms().checked_sub(1)
     }
 }

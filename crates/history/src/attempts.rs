@@ -78,7 +78,7 @@ impl<'q> Source<Attempts<'q>> for Stored<'_> {
         if filter.matches_all() && is_whole && self.writes_lost_ms().await.is_none() {
             return Ok(Answer { rows: log.rows, covers_alone: true, ..Answer::default() });
         }
-        let mut missing = self.missing_until(log.missing.until_ms()).await;
+        let mut missing = self.with_lost_writes(&log.missing).await;
         // A log that has expired as a whole shows no break.
         missing.add_if(log.next.is_none(), Cause::NotKept);
         Ok(Answer::new(log.rows, missing))

@@ -6,6 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, EventId, EventType};
 use recadero_core::store;
+use recadero_core::store::archive::ArchivedEvent;
 use recadero_core::store::history::EventState;
 use recadero_core::store::journal::ArchivedResend;
 use recadero_core::store::queue_place::LocatedEvent;
@@ -41,11 +42,6 @@ impl Reader<'_> {
         // The queue comes first: an event that leaves it meanwhile is then in the log.
         let lookup = self.look_up(endpoint, id).await?;
         let (mut records, mut missing) = self.records(endpoint, id, lookup.clone().found()).await?;
-        let in_doubt = missing.gaps().pop().filter(|period| period.until_ms > 0);
-        missing.remove(Cause::Gap);
-        if let Some((archive, period)) = self.parts.archive.zip(in_doubt) {
-            Archived(self, archive).add_gaps(period.since_ms..period.until_ms + 1, &mut missing).await;
-        }
         if let Lookup::Unfinished(progress) = lookup {
             missing.add(ALL_TIME, Cause::NotSearched(Limit::Backlog(progress)));
         }
@@ -111,7 +107,8 @@ impl Reader<'_> {
         let mut answer = self.ask(&Event { endpoint, id, located: &located }).await?;
         let mut records = Records { located, ..answer.rows.pop().unwrap_or_default() };
         // After lost writes, later attempts can have lower numbers than those that only the archive has.
-        if Stored(self).writes_lost_ms().await.is_some() {
+        let is_in_order = records.attempts.is_sorted_by_key(|attempt| Reverse(attempt.at_ms));
+        if !is_in_order && Stored(self).writes_lost_ms().await.is_some() {
             records.attempts.sort_by_key(|attempt| Reverse(attempt.at_ms));
         }
         self.complete(endpoint, id, &mut records).await?;
@@ -148,14 +145,8 @@ impl Question for Event<'_> {
 impl<'q> Source<Event<'q>> for Archived<'_> {
     async fn read(&self, question: &Event<'q>, _: &Answer<Records>) -> store::Result<Answer<Records>> {
         let mut archived = self.1.event(self.0.workspace, question.endpoint, question.id).await?;
-        let mut missing = self.expired_since(archived.received_ms).await?;
-        missing.add_if(archived.is_incomplete, Cause::Unreadable);
-        let has_all = !archived.is_incomplete && self.extent().await?.complete_since_ms() <= archived.received_ms;
-        if !has_all {
-            // Finding the actual gaps takes another read, which `Reader::event` makes only for what the store lacks too.
-            missing.add(archived.received_ms..ALL_TIME.end, Cause::Gap);
-        }
-        let covers_alone = has_all && archived.event.is_some() && archived.state.is_some();
+        let missing = missing_of(&archived);
+        let covers_alone = missing.until_ms().is_none() && archived.event.is_some() && archived.state.is_some();
         let attempts = Attempts::unite(std::mem::take(&mut archived.attempts));
         Ok(Answer { covers_alone, ..Answer::new(vec![Records { attempts, archived, ..Records::default() }], missing) })
     }
@@ -169,9 +160,17 @@ impl<'q> Source<Event<'q>> for Stored<'_> {
         let missing = if log.rows.is_empty() {
             Missing::of(ALL_TIME, Cause::NotKept)
         } else {
-            self.missing_until(missing_until_ms).await
+            self.with_lost_writes(&log.missing).await
         };
         let payloads = self.0.payloads(question.endpoint, question.located.clone()).await?;
         Ok(Answer::new(vec![Records { attempts: log.rows, missing_until_ms, ..payloads }], missing))
     }
+}
+
+/// What the archive lacks of the time since an event arrived, or of all time if it does not know the event.
+pub(crate) fn missing_of(archived: &ArchivedEvent) -> Missing {
+    let mut missing = Missing::of(archived.received_ms..archived.kept_since_ms, Cause::Expired);
+    missing.add_gaps(archived.gaps.iter().copied(), Cause::Gap);
+    missing.add_if(archived.is_incomplete, Cause::Unreadable);
+    missing
 }

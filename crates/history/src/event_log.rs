@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
 
+use futures_util::future::{try_join, try_join_all};
 use futures_util::{StreamExt, stream};
 use recadero_core::ids::{EndpointId, EventId};
 use recadero_core::store::event_log::{Delivery, EventQuery, LogCursor, LoggedEvent};
@@ -34,7 +35,9 @@ impl Reader<'_> {
         let mut page = archive.logged_events(self.workspace, query).await?;
         self.add_states(&mut page.events).await;
         let mut missing = Missing::of(0..page.kept_since_ms, Cause::Expired);
-        missing.add_if(page.is_incomplete && page.gaps.is_empty(), Cause::Unreadable);
+        // A damaged file within the page's period is one of its gaps. A later one may have states of its events.
+        let may_lack_states = page.gaps.is_empty() && page.events.iter().any(|event| event.is_incomplete);
+        missing.add_if(page.has_unread_records || may_lack_states, Cause::Unreadable);
         missing.add_gaps(page.gaps.drain(..usize::from(page.has_expired)), Cause::ExpiredUnread);
         missing.add_gaps(page.gaps, Cause::Gap);
         let answer = Answer { next: page.next, ..Answer::new(page.events, missing) };
@@ -89,15 +92,18 @@ impl Reader<'_> {
 
         // The queue comes first: an event that leaves it meanwhile is then in the log.
         let ids: HashSet<_> = open.iter().map(|(event, _)| event.id.clone()).collect();
-        let mut waiting = Vec::new();
-        for ids in Vec::from_iter(ids.clone()).chunks(COPY_IDS_MAX) {
-            waiting.extend(store.waiting_copies(self.workspace, &endpoint, ids).await?);
-        }
-        let mut ends = Vec::new();
-        for (after, count) in ranges(&open) {
-            ends.extend(store.history(self.workspace, &endpoint, after, count).await?.events);
-        }
-        let log = self.whole_log(&endpoint, &|attempt| ids.contains(&attempt.row.event_id)).await?;
+        let asked = Vec::from_iter(ids.clone());
+        let reads = asked.chunks(COPY_IDS_MAX).map(|ids| store.waiting_copies(self.workspace, &endpoint, ids));
+        let waiting = try_join_all(reads).await?.concat();
+        let numbers = ranges(&open);
+        let read_ends = async {
+            let mut ends = Vec::new();
+            for (after, count) in numbers {
+                ends.extend(store.history(self.workspace, &endpoint, after, count).await?.events);
+            }
+            Ok(ends)
+        };
+        let (ends, log) = try_join(read_ends, self.whole_log(&endpoint, &|it| ids.contains(&it.row.event_id))).await?;
         for (event, delivery) in open {
             let mut records = Records::default();
             let is_own = |id: &EventId, at_ms: u64| *id == event.id && at_ms >= event.at_ms;

@@ -1,11 +1,10 @@
 //! What each source has and lacks, whatever the question. Times are in Unix milliseconds.
 
-use std::ops::Range;
 use std::time::Duration;
 
-use futures_util::future::join;
+use futures_util::future::{join, try_join};
 use recadero_core::clock::millis;
-use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::ids::WorkspaceId;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::journal::Gap;
@@ -37,10 +36,10 @@ pub struct Extent {
 }
 
 impl Extent {
-    pub(crate) async fn read(store: &dyn Store, policy: &Policy, id: &WorkspaceId, of: Partition) -> Result<Self> {
+    pub(crate) async fn read(store: &dyn Store, policy: &Policy, id: &WorkspaceId) -> Result<Self> {
         let is_off = || StoreError::Unavailable("the archive is off".to_owned());
-        let journal = store.journal().ok_or_else(is_off)?;
-        let (mut statuses, workspace) = join(journal.journal_status(&[of]), store.workspace(id)).await;
+        let (journal, partition) = store.journal().zip(store.workspace_partition(id)).ok_or_else(is_off)?;
+        let (mut statuses, workspace) = join(journal.journal_status(&[partition]), store.workspace(id)).await;
         let status = statuses.pop().ok_or_else(is_off)??;
         let retention = workspace?.unwrap_or_default().retention;
         let kept_for = retention.log_age(policy.archive.unwrap_or_default().retention);
@@ -58,9 +57,11 @@ impl Extent {
         Ok(extent.with_gap(status.last_gap_for(id)))
     }
 
-    /// The archive has all records from this time on.
-    pub(crate) fn complete_since_ms(&self) -> u64 {
-        self.gap.map_or(self.since_ms, |gap| gap.until_ms + 1)
+    /// What the archive lacks. Of its gaps, this has only the latest.
+    pub(crate) fn missing(&self) -> Missing {
+        let mut missing = Missing::of(0..self.since_ms, Cause::Expired);
+        missing.add_gaps(self.gap, Cause::Gap);
+        missing
     }
 
     fn with_gap(self, gap: Option<Gap>) -> Self {
@@ -78,20 +79,21 @@ impl Reader<'_> {
 
     /// How far back an endpoint's log reaches, and the archive's part in that.
     pub async fn reach(&self, endpoint: &Endpoint) -> Result<(LogReach, Option<Extent>)> {
-        let mut log = self.parts.store.log_reach(self.workspace, &endpoint.id).await?;
-        let Some((archive, mut extent)) = self.parts.archive.zip(self.extent().await?) else { return Ok((log, None)) };
+        let (mut log, extent) =
+            try_join(self.parts.store.log_reach(self.workspace, &endpoint.id), self.extent()).await?;
+        let Some((archive, mut extent)) = self.parts.archive.zip(extent) else { return Ok((log, None)) };
         let mut archived = Missing::default();
         match timeout(REACH_TIME_MAX, archive.last_hole(self.workspace)).await {
             Ok(Ok(hole)) => extent = extent.with_gap(hole),
-            _ => archived.add(0..extent.until_ms, Cause::Unreadable),
+            _ => archived.add(0..extent.until_ms, Cause::NotKept),
         }
         let created_ms = start_of_log_ms(endpoint);
         let is_young = created_ms + millis(self.parts.policy.limits.log_age) > self.parts.now_ms;
         let never_had_rows = log == LogReach::default() && is_young && extent.writes_lost_ms.is_none();
         if !never_had_rows {
-            archived.add(0..extent.complete_since_ms().max(created_ms), Cause::NotKept);
+            archived.add(0..extent.missing().end_ms().max(created_ms), Cause::NotKept);
             let stored = Missing::of(log.complete_since_ms.map_or(ALL_TIME, |since_ms| 0..since_ms), Cause::NotKept);
-            log.complete_since_ms = stored.in_both(archived).until_ms().map(|until_ms| until_ms + 1);
+            log.complete_since_ms = Some(stored.in_both(archived).end_ms());
             log.oldest_ms = log.oldest_ms.into_iter().chain([extent.since_ms.max(created_ms)]).min();
         }
         Ok((log, Some(extent)))
@@ -104,30 +106,22 @@ impl Stored<'_> {
         self.0.extent().await.map_or(Some(self.0.parts.now_ms), |extent| extent?.writes_lost_ms)
     }
 
-    /// What the store lacks if its log has a break at this time. Even without one, the archive can know an earlier past.
-    pub(crate) async fn missing_until(&self, break_ms: Option<u64>) -> Missing {
-        Missing::of(0..break_ms.max(self.writes_lost_ms().await).unwrap_or(0) + 1, Cause::NotKept)
+    /// Adds that time to what the store's log lacks.
+    pub(crate) async fn with_lost_writes(&self, of_log: &Missing) -> Missing {
+        let until_ms = of_log.until_ms().max(self.writes_lost_ms().await);
+        until_ms.map(|until_ms| Missing::of(0..until_ms + 1, Cause::NotKept)).unwrap_or_default()
     }
 }
 
 impl Archived<'_> {
     pub(crate) async fn extent(&self) -> Result<Extent> {
-        let Self(Reader { parts, workspace, extent, .. }, archive) = self;
-        let partition = Partition::of(workspace, archive.partition_count());
-        extent.get_or_try_init(|| Extent::read(parts.store, parts.policy, workspace, partition)).await.copied()
+        let Reader { parts, workspace, extent, .. } = self.0;
+        extent.get_or_try_init(|| Extent::read(parts.store, parts.policy, workspace)).await.copied()
     }
 
     /// What has expired of the records from this time on.
     pub(crate) async fn expired_since(&self, since_ms: u64) -> Result<Missing> {
         Ok(Missing::of(since_ms..self.extent().await?.since_ms, Cause::Expired))
-    }
-
-    /// Adds the gaps of a period. A failure does not cost the rows that were read already.
-    pub(crate) async fn add_gaps(&self, period: Range<u64>, missing: &mut Missing) {
-        match self.1.gaps(self.0.workspace, period).await {
-            Ok(gaps) => missing.add_gaps(gaps, Cause::Gap),
-            Err(error) => *missing = Missing::after_failure(error),
-        }
     }
 }
 

@@ -10,7 +10,7 @@ use recadero_core::store;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::scans::{Lookup, Progress, Scope};
 
-use crate::reader::Archived;
+use crate::event::missing_of;
 use crate::{Error, Reader};
 
 /// The part of a backlog that needs no scan.
@@ -57,10 +57,8 @@ impl Reader<'_> {
                 return Ok(found);
             }
             // An event with this id can only wait unnoticed if it arrived at a time that the archive lacks.
-            let complete_ms = Archived(self, archive).extent().await?.complete_since_ms().max(archived.kept_since_ms);
             let oldest_ms = self.parts.store.endpoint(self.workspace, endpoint).await?.and_then(|it| it.oldest_ms);
-            let latest_ms = archived.event.map_or(0, |latest| latest.at_ms);
-            if !archived.is_incomplete && oldest_ms.is_none_or(|oldest_ms| complete_ms <= oldest_ms.max(latest_ms)) {
+            if oldest_ms.is_none_or(|oldest_ms| missing_of(&archived).end_ms() <= oldest_ms) {
                 return Ok(Lookup::Absent);
             }
         }

@@ -6,9 +6,10 @@ use recadero_core::reporting::loss::Loss;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayState};
-use recadero_core::store::{Result, Store};
+use recadero_core::store::{Result, Store, StoreError};
 
-use crate::Extent;
+use crate::answer::ALL_TIME;
+use crate::{Cause, Extent, Missing};
 
 /// A loss, and what the archive has of it.
 pub struct Lost {
@@ -29,20 +30,27 @@ impl Lost {
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
         loss: Loss,
-        now_ms: u64,
     ) -> Result<Self> {
         let since_ms = loss.received_since_ms(endpoint.config.created_ms);
-        let retention = store.workspace(workspace).await?.unwrap_or_default().retention;
-        let began_ms = store.journal().and_then(|journal| journal.archive_since_ms());
-        let is_archived = loss.may_be_archived(began_ms, retention.archived_for(policy), now_ms);
-        let mut is_archive_incomplete = is_archived;
-        if is_archived
-            && let Some(partition) = store.workspace_partition(workspace)
-            && let Ok(extent) = Extent::read(store, policy, workspace, partition).await
-        {
-            is_archive_incomplete = since_ms < extent.complete_since_ms();
+        let mut missing = Missing::of(ALL_TIME, Cause::NotKept);
+        if policy.archive.is_some() && store.journal().is_some() {
+            match Extent::read(store, policy, workspace).await {
+                Ok(extent) if extent.has_payloads => missing = extent.missing(),
+                Ok(_) => {}
+                // A damaged journal must not hide the endpoint, or hold up its e-mails.
+                Err(error @ StoreError::Refused(_)) => missing = Missing::after_failure(error),
+                Err(error) => return Err(error),
+            }
         }
+        let is_archived = !missing.has(Cause::NotKept) && missing.kept_since_ms() <= Some(loss.last_ms);
+        let is_archive_incomplete = is_archived && since_ms < missing.end_ms();
         Ok(Self { loss, is_archived, is_archive_incomplete, since_ms })
+    }
+
+    /// How many of the events the receiver may still lack after the endpoint's last replay.
+    pub fn events_left(&self, last: Option<&Replay>) -> u64 {
+        let is_resent = last.is_some_and(|replay| self.is_resent_by(replay));
+        if is_resent && self.is_archived && !self.is_archive_incomplete { 0 } else { self.loss.events }
     }
 
     /// Whether a replay has resent those of the events that the archive has.

@@ -10,7 +10,7 @@ use recadero_core::store::records::Endpoint;
 
 use crate::extent::start_of_log_ms;
 use crate::reader::{Archived, Kind, Question, Source, Stored};
-use crate::{Answer, Cause, Error, Reader};
+use crate::{Answer, Cause, Error, Missing, Reader};
 
 impl Reader<'_> {
     /// Returns the events with the `limit` numbers above `after`, of any age.
@@ -69,7 +69,11 @@ impl<'q> Source<Sequence<'q>> for Archived<'_> {
         if numbers.len() < limit && !is_damaged {
             let created_ms = start_of_log_ms(endpoint);
             page.missing = self.expired_since(created_ms).await?;
-            self.add_gaps(page.missing.kept_since_ms().unwrap_or(created_ms)..u64::MAX, &mut page.missing).await;
+            match self.1.gaps(self.0.workspace, page.missing.end_ms().max(created_ms)..u64::MAX).await {
+                Ok(gaps) => page.missing.add_gaps(gaps, Cause::Gap),
+                // The rows that were read are still good.
+                Err(error) => page.missing = Missing::after_failure(error),
+            }
         }
         page.missing.add_if(is_damaged, Cause::Unreadable);
         Ok(page)

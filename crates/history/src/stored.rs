@@ -5,7 +5,6 @@ use recadero_core::store::records::Attempt;
 use recadero_core::store::replays::{ResendableEvent, StoredCopy};
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
-use crate::answer::ALL_TIME;
 use crate::{Answer, Cause, DroppedFilter, Filter, Missing, Reader};
 
 impl Reader<'_> {
@@ -41,34 +40,42 @@ impl Reader<'_> {
         Ok(found)
     }
 
+    /// Returns all rows of the store's log below a number, without the responses, which are most of its size.
+    pub async fn log_without_responses(&self, endpoint: &EndpointId, before: Option<u64>) -> Result<Answer<Attempt>> {
+        let shorten = |attempt: &mut Attempt| {
+            (attempt.row.excerpt, attempt.row.response_headers) = Default::default();
+            true
+        };
+        self.read_log(endpoint, before, usize::MAX, PAGE_ROWS_MAX, &shorten).await
+    }
+
     /// Reads the whole log, which has no index, and keeps the wanted rows.
     pub(crate) async fn whole_log(&self, endpoint: &EndpointId, is_wanted: Wanted<'_>) -> Result<Answer<Attempt>> {
         self.read_log(endpoint, None, usize::MAX, PAGE_ROWS_MAX, is_wanted).await
     }
 
-    /// Everything before the first break in the rows' numbers is missing. `next` is the last number that was examined.
+    /// Everything before the first break in the rows' numbers is missing. `next` is the lowest number above that break.
     async fn read_log(
         &self,
         endpoint: &EndpointId,
-        before: Option<u64>,
+        mut before: Option<u64>,
         limit: usize,
         step: usize,
         is_wanted: Wanted<'_>,
     ) -> Result<Answer<Attempt>> {
         let mut log = Answer { next: before, ..Answer::default() };
-        let mut older = ALL_TIME;
-        let mut is_unbroken = true;
+        let mut older = 0..self.parts.now_ms + 1;
         let mut has_more = true;
         while has_more && log.rows.len() < limit {
-            let rows = self.parts.store.attempts(self.workspace, endpoint, log.next, step).await?;
+            let rows = self.parts.store.attempts(self.workspace, endpoint, before, step).await?;
             has_more = rows.len() == step;
-            for attempt in rows {
-                is_unbroken &= log.next.is_none_or(|number| number == attempt.number + 1);
-                if is_unbroken {
+            for mut attempt in rows {
+                before = Some(attempt.number);
+                if log.next.is_none_or(|number| number == attempt.number + 1) {
+                    log.next = before;
                     older.end = attempt.at_ms + 1;
                 }
-                log.next = Some(attempt.number);
-                if is_wanted(&attempt) {
+                if is_wanted(&mut attempt) {
                     log.rows.push(attempt);
                 }
                 if log.rows.len() == limit {
@@ -76,14 +83,14 @@ impl Reader<'_> {
                 }
             }
         }
-        if !is_unbroken || log.next > Some(1) {
+        if log.next > Some(1) {
             log.missing = Missing::of(older, Cause::NotKept);
         }
         Ok(log)
     }
 
     /// Returns the dropped events and the kept payloads of an endpoint, in the order of their numbers.
-    pub(crate) async fn stored_copies(&self, endpoint: &EndpointId) -> Result<Vec<StoredCopy>> {
+    pub async fn stored_copies(&self, endpoint: &EndpointId) -> Result<Vec<StoredCopy>> {
         let mut copies: Vec<StoredCopy> = Vec::new();
         let mut has_more = true;
         while has_more {
@@ -96,4 +103,5 @@ impl Reader<'_> {
     }
 }
 
-type Wanted<'a> = &'a (dyn Fn(&Attempt) -> bool + Sync);
+/// Says whether a row is kept, and can shorten it.
+type Wanted<'a> = &'a (dyn Fn(&mut Attempt) -> bool + Sync);

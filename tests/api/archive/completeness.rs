@@ -13,6 +13,8 @@ use crate::console::Browser;
 use crate::service::{PARTITIONS, StoreKind};
 
 promises! {
+    lost_events_are_not_archived_after_the_retention_or_without_payloads,
+    a_failure_below_a_break_in_the_log_may_have_been_followed_by_a_delivery,
     lost_events_that_are_older_than_the_retention_are_not_called_archived,
     without_the_storage_an_event_has_the_attempts_of_the_store,
     a_gap_that_the_store_covers_is_not_missing_but_an_earlier_one_is,
@@ -418,4 +420,38 @@ async fn a_gap_that_the_store_covers_is_not_missing_but_an_earlier_one_is(kind: 
     let failed = format!("{endpoint}/attempts?outcome=failed");
     assert_eq!(it.get(&failed).await.body["incomplete"], true);
     assert_eq!(it.get(&format!("{failed}&since=2026-01-02")).await.body["incomplete"], Value::Null);
+}
+
+async fn lost_events_are_not_archived_after_the_retention_or_without_payloads(kind: StoreKind) {
+    let it = Archived::with_limits(kind, Limits { backlog_events: 1, dropped_events: 0, ..Limits::default() }).await;
+    let endpoint = it.endpoint().await;
+    it.append(&endpoint, "lost").await;
+    it.append(&endpoint, "waiting").await;
+    it.pass(2 * DAY);
+    for (days, keeps_payloads, is_archived) in [(3, true, true), (3, false, false), (1, true, false)] {
+        let settings = json!({"plan": "advanced", "log_days": days, "keep_payloads": keeps_payloads});
+        assert_eq!(it.put("/v1/workspaces/acme", &settings.to_string()).await.status, 200);
+        let lost = it.get(&endpoint).await.body["lost"].take();
+        assert_eq!([&lost["archived"], &lost["archive_incomplete"]], [is_archived, false], "{settings}");
+    }
+}
+
+async fn a_failure_below_a_break_in_the_log_may_have_been_followed_by_a_delivery(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let list = format!("{}/attempts?outcome=failed", endpoint.replace("/v1", "/console"));
+    let mut browser = Browser::of(&it, "acme", false).await;
+    let mut is_called_dropped = async || {
+        let page = browser.get(&list).await.text;
+        let rows = page.split_once("<tbody").expect(&page).1.split("</table>").next().unwrap();
+        assert!(rows.contains("recovered"), "{page}");
+        rows.contains("Dropped")
+    };
+    it.drop_event(&endpoint, "recovered").await;
+    assert!(is_called_dropped().await);
+    assert_eq!(it.post(&format!("{endpoint}/dropped/recovered/resend"), "").await.status, 200);
+    it.deliver(&endpoint).await;
+    it.deliver_new(&endpoint, names("e", 0..70)).await;
+    it.after(SECOND).await;
+    assert!(!is_called_dropped().await);
 }

@@ -15,7 +15,7 @@ impl Service {
     pub async fn lost(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Lost>, Problem> {
         let loss = self.store.loss(workspace, &endpoint.id).await?;
         let Some(loss) = loss.filter(|loss| loss.is_recent(self.now_ms())) else { return Ok(None) };
-        Ok(Some(Lost::read(&*self.store, &self.policy, workspace, endpoint, loss, self.now_ms()).await?))
+        Ok(Some(Lost::read(&*self.store, &self.policy, workspace, endpoint, loss).await?))
     }
 }
 

@@ -15,10 +15,9 @@ use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::EventId;
-use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::seek::Seek;
-use recadero_history::Reader;
+use recadero_history::{Answer, Reader};
 
 use super::attempt_summary::AttemptSummary;
 use crate::texts::Texts;
@@ -101,8 +100,6 @@ pub struct EventLog {
     events: Vec<Event>,
     /// The number of the newest attempt, or 0.
     pub newest: u64,
-    /// Attempts with lower numbers may have been followed by a delivery that the log no longer has.
-    complete_from: u64,
     pub totals: Totals,
     /// Older attempts may have numbers below this one.
     pub older: Option<u64>,
@@ -134,22 +131,8 @@ impl EventLog {
         filter: &Filter<'_>,
         newest: Option<u64>,
     ) -> Result<Self, Problem> {
-        let mut attempts = Vec::new();
-        let mut before = newest.map(|newest| newest.saturating_add(1));
-        // The log is bounded, so the loop ends.
-        loop {
-            let step = service.attempts(&at.workspace, &at.endpoint, &Filter::default(), before, PAGE_ROWS_MAX).await?;
-            let is_last = step.len() < PAGE_ROWS_MAX;
-            before = step.last().map(|attempt| attempt.number);
-            attempts.extend(step.into_iter().map(|mut attempt| {
-                // The list does not show the responses, which are most of the log.
-                (attempt.row.excerpt, attempt.row.response_headers) = Default::default();
-                attempt
-            }));
-            if is_last {
-                return Ok(Self::new(attempts, filter));
-            }
-        }
+        let before = newest.map(|newest| newest.saturating_add(1));
+        Ok(Self::new(service.history(&at.workspace).log_without_responses(&at.endpoint, before).await?, filter))
     }
 
     /// Reads the newest attempts below a number that match a filter, of any age.
@@ -166,21 +149,17 @@ impl EventLog {
             || filter.batch.is_some()
             || filter.until_ms.is_some()
             || before.is_some();
-        let log = Self::new(part.rows, filter);
-        let is_incomplete = part.missing.is_interrupted();
-        Ok(Self { complete_from: 0, older: part.next, is_selection, is_incomplete, ..log })
+        Ok(Self { is_selection, ..Self::new(part, filter) })
     }
 
     /// Groups attempts, newest first.
-    pub fn new(attempts: Vec<Attempt>, filter: &Filter<'_>) -> Self {
-        let newest = attempts.first().map_or(0, |attempt| attempt.number);
-        let first_gap = attempts.windows(2).find(|pair| pair[0].number != pair[1].number + 1);
-        let complete_from = first_gap.map_or(0, |pair| pair[0].number);
-        let after_gap = first_gap.map(|pair| &pair[0]).or(attempts.last()).filter(|attempt| attempt.number > 1);
-        let (older, since_ms) = after_gap.map(|attempt| (attempt.number, attempt.at_ms)).unzip();
+    pub fn new(log: Answer<Attempt>, filter: &Filter<'_>) -> Self {
+        let newest = log.rows.first().map_or(0, |attempt| attempt.number);
+        let older = log.next.filter(|number| *number > 1);
+        let since_ms = log.missing.until_ms();
         let mut events: Vec<Event> = Vec::new();
         let mut indices: HashMap<EventId, usize> = HashMap::new();
-        for attempt in attempts {
+        for attempt in log.rows {
             let index = *indices.entry(attempt.row.event_id.clone()).or_insert(events.len());
             if index == events.len() {
                 events.push(Event { attempts: Vec::new(), matching: None });
@@ -198,7 +177,7 @@ impl EventLog {
         let failed_attempts = attempts.filter(|attempt| matches(&failed, attempt)).count() as u64;
         let totals = Totals { all: count(None), delivered: count(Some("delivered")), failed_attempts, since_ms };
         events.retain(|event| event.matching.is_some());
-        Self { events, newest, complete_from, totals, older, is_selection: false, is_incomplete: false }
+        Self { events, newest, totals, older, is_selection: false, is_incomplete: log.missing.is_interrupted() }
     }
 
     /// How many events match the filter.
@@ -229,8 +208,7 @@ impl EventLog {
             let last = event.attempts.first()?;
             let has_failed = matches!(last.row.outcome, Outcome::Failed(_)) && !last.is_test();
             let undecided = if has_failed { event.attempts.clone() } else { Vec::new() };
-            let may_lack_later = self.is_selection || last.number < self.complete_from;
-            let missing_until_ms = if may_lack_later { Some(u64::MAX) } else { self.totals.since_ms };
+            let missing_until_ms = if self.is_selection { Some(u64::MAX) } else { self.totals.since_ms };
             let mut summaries = event
                 .attempts
                 .into_iter()
@@ -283,7 +261,7 @@ mod tests {
             remarks: Vec::new(),
             reconnected: false,
             connect_times: ConnectTimes::default(),
-            signed_ms: u64::from(outcome != "summary"),
+            signed_ms: 1,
             signed_by: SignedBy::default(),
             batch: None,
             config_version: 1,
@@ -294,7 +272,9 @@ mod tests {
     }
 
     fn log(filter: &Filter<'_>, attempts: &[&str]) -> EventLog {
-        EventLog::new(attempts.iter().map(|text| attempt(text)).collect(), filter)
+        let mut log = Answer::default();
+        log.rows.extend(attempts.iter().map(|text| attempt(text)));
+        EventLog::new(log, filter)
     }
 
     #[test]
@@ -308,12 +288,5 @@ mod tests {
         assert_eq!(numbers(&Filter::default()), all);
         let failed = Filter { outcome: Some("failed"), ..Filter::default() };
         assert_eq!(numbers(&failed), [(vec![5, 3, 1], Some(3)), (vec![2], Some(2))]);
-    }
-
-    #[test]
-    fn a_failure_older_than_all_deliveries_may_have_been_followed_by_one() {
-        let attempts = ["9 e3 delivered", "8 e2 summary", "7 e1 summary", "2 e0 failed"];
-        assert_eq!(log(&Filter::default(), &attempts).complete_from, 7);
-        assert_eq!(log(&Filter::default(), &attempts[..3]).complete_from, 0, "the log has all deliveries");
     }
 }

@@ -100,11 +100,12 @@ impl Live {
         let texts = page.texts;
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
         let state = State::find(service, workspace, endpoint).await?;
-        let attempts = service.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
+        let attempts =
+            service.history(workspace).recent_attempts(&endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
         let health = Health::of(endpoint, service);
-        let round_trip_ms =
-            limiting_round_trip_ms(endpoint, &health, &attempts, service.now_ms()).filter(|_| state != State::Retrying);
-        let may_hide_failures = attempts.iter().any(|attempt| may_hide_failures(&attempt.row));
+        let round_trip_ms = limiting_round_trip_ms(endpoint, &health, &attempts.rows, service.now_ms())
+            .filter(|_| state != State::Retrying);
+        let may_hide_failures = attempts.rows.iter().any(|attempt| may_hide_failures(&attempt.row));
         let log = EventLog::new(attempts, &Filter::default());
         let events = log.page(service, texts, endpoint, &path, (&Seek::First, Column::DEFAULT), EVENTS);
         let mut events = events.map_or(Vec::new(), |page| page.rows);

@@ -3,9 +3,7 @@
 //! The store counts each one as it deletes it. The count outlasts the outage, because that is when the owner can act.
 //! Rejected: ending the count at the next delivery. An endpoint that catches up slowly delivers and loses at the same time.
 
-use std::time::Duration;
-
-use crate::process::clock::{HOUR_MS, millis};
+use crate::process::clock::HOUR_MS;
 
 /// How the id of a warning about an outage's first loss begins. Its reason is `dropped`.
 pub const LOSS_WARNING_PREFIX: &str = "lost-";
@@ -81,12 +79,6 @@ impl Loss {
         if self.since_ms == 0 { created_ms } else { self.since_ms }
     }
 
-    /// Whether an archive can have any of the events, given when it began and how long it keeps the workspace's payloads.
-    pub fn may_be_archived(&self, began_ms: Option<u64>, kept_for: Option<Duration>, now_ms: u64) -> bool {
-        began_ms.is_some_and(|began_ms| began_ms <= self.last_ms)
-            && kept_for.is_some_and(|kept_for| now_ms < self.last_ms + millis(kept_for))
-    }
-
     /// Whether people are still shown it.
     pub fn is_recent(&self, now_ms: u64) -> bool {
         now_ms < self.last_ms + SHOWN_FOR_MS
@@ -95,20 +87,5 @@ impl Loss {
     /// Whether the endpoint has not been disabled again since this outage.
     pub fn is_of_last_outage(&self, enable_epoch: u64) -> bool {
         enable_epoch <= self.epoch + 1
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_archive_has_nothing_from_before_its_beginning_or_its_retention() {
-        let loss = Loss { events: 3, copies: 0, since_ms: 10, last_ms: 20, last_seq: 3, epoch: 1, is_told: true };
-        let second = Some(Duration::from_secs(1));
-        assert!(loss.may_be_archived(Some(5), second, 30));
-        assert!(!loss.may_be_archived(Some(25), second, 30));
-        assert!(!loss.may_be_archived(Some(5), second, 1_020));
-        assert!(!loss.may_be_archived(Some(5), None, 30));
     }
 }

@@ -23,9 +23,6 @@ pub const ERASURE_DEADLINE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 /// damaged files are skipped.
 #[async_trait]
 pub trait Archive: Send + Sync {
-    /// The number of partitions of its store.
-    fn partition_count(&self) -> u16;
-
     /// Returns a page of a workspace's events. It examines a bounded number.
     async fn logged_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> Result<EventPage>;
 
@@ -101,8 +98,10 @@ pub struct ArchivedEvent {
     pub erased_ms: u64,
     /// When it was received, in Unix milliseconds, or 0 if that is unknown.
     pub received_ms: u64,
-    /// Earlier records have expired or were erased. In Unix milliseconds.
+    /// Earlier records have expired, were erased, or are older than the archive. In Unix milliseconds.
     pub kept_since_ms: u64,
+    /// The archive gaps since it was received, in order.
+    pub gaps: Vec<Gap>,
     /// Whether a part of the archive that cannot be read may have more.
     pub is_incomplete: bool,
 }

@@ -77,8 +77,8 @@ pub struct EventPage {
     pub has_more: bool,
     /// Whether the page has ended at a bound of work, before it was full.
     pub has_stopped_early: bool,
-    /// Whether events may be missing, because of `gaps` or because the storage is away.
-    pub is_incomplete: bool,
+    /// Whether further records exist that cannot be read at the moment.
+    pub has_unread_records: bool,
     /// The times that the page has passed, of which events may be missing.
     pub gaps: Vec<Gap>,
     /// Whether an ascending cursor is older than what is kept. The time in between is a gap.

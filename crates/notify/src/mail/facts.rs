@@ -79,8 +79,7 @@ impl Lost {
             let is_current = loss.is_of_last_outage(endpoint.enable_epoch) && loss.is_recent(notice.at_ms);
             if is_current || notice.at_ms <= loss.last_ms {
                 let recadero_history::Lost { is_archived, is_archive_incomplete, .. } =
-                    recadero_history::Lost::read(store, policy, &notice.workspace, endpoint, loss, notice.at_ms)
-                        .await?;
+                    recadero_history::Lost::read(store, policy, &notice.workspace, endpoint, loss).await?;
                 return Ok(Self { events: loss.events, copies: loss.copies, is_archived, is_archive_incomplete });
             }
         }
