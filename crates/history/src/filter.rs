@@ -106,7 +106,8 @@ pub struct DroppedFilter<'a> {
 }
 
 impl DroppedFilter<'_> {
-    pub(crate) fn matches(&self, event: &ResendableEvent) -> bool {
+    /// Whether an event is dropped, and the filter selects it.
+    pub fn matches(&self, event: &ResendableEvent) -> bool {
         event.dropped.is_some_and(|(reason, dropped_ms)| {
             self.reason.is_none_or(|wanted| wanted == reason) && self.span_ms.contains(&dropped_ms)
         }) && self.event_type.is_none_or(|wanted| wanted == event.event_type.as_str())

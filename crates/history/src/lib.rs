@@ -11,8 +11,8 @@
 //! - The store and the archive are sources with one interface. A [`Reader`] asks those that the installation has, the cheaper
 //!   one first. If a source covers a question alone, the other is not read.
 //! - The merge takes the union of the rows. A period is missing only if every source lacks it.
-//! - An archive that cannot be read lacks everything. The answer then has what the store has. If that is nothing, it is an
-//!   error, so that nobody takes it for the truth.
+//! - What cannot be read is always reported, because nobody knows what it has. If the archive fails, the answer has what the
+//!   store has. If that is nothing, it is an error, so that nobody takes it for the truth.
 //! - Sources only collect facts. [`decide`](recadero_core::store::event_state::decide) turns them into an event's state.
 //!
 //! Each question has a module, with what both sources do for it:
@@ -54,4 +54,4 @@ pub use self::lookup::FRONT;
 pub use self::lost::Lost;
 pub use self::reader::{Parts, Reader};
 pub use self::records::Records;
-pub use self::replay::{FurtherBack, ReplayPlan};
+pub use self::replay::{FurtherBack, ReplayPlan, count_among};

@@ -8,6 +8,10 @@
 //! - Otherwise the source that has more events of the archive's period is. The store's older events are then sent first.
 //! - If the period has too many events to count, the store's dropped events are offered first, unless it has lost some.
 //! - While the archive cannot be read, the events of the store are offered.
+//!
+//! Rejected: merging the events of both sources. A stored replay has one cursor, which one worker moves through one source, and
+//! the store cannot always say of which event a payload is a copy. A union would need a new storage format, and could send an
+//! event twice.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -26,8 +30,8 @@ use crate::{Answer, Cause, Error, Limit, Missing, Reader};
 /// How long a replay from the store waits for the archive's count, which is only advice.
 const ADVICE_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// An attempt is dated by its end, and is usually committed within this time.
-const COMMIT_TIME: Duration = Duration::from_millis(50);
+/// A delivery is dated by its end, and is usually committed within this time. A failure is committed at once.
+const COMMIT_TIME_MS: u64 = 50;
 
 /// What a replay would send.
 #[derive(Default)]
@@ -73,8 +77,7 @@ impl Reader<'_> {
         let Some(mut archived) = rows.pop() else { return Ok(stored) };
         let recent = stored.events.saturating_sub(stored.older);
         if archived.is_estimate() {
-            let is_of_dropped = filter.dropped == Some(true) || filter.reason.is_some();
-            if is_of_dropped && archived.events <= recent && stored.events > 0 && endpoint.dropped.gone == 0 {
+            if is_of_dropped(filter) && archived.events <= recent && stored.events > 0 && endpoint.dropped.gone == 0 {
                 return Ok(stored);
             }
             archived.events = archived.events.max(recent);
@@ -133,16 +136,28 @@ impl Reader<'_> {
         Ok((events.is_some() || archived.is_estimate()).then_some(advice))
     }
 
-    /// The end of a period that has every event which an endpoint has got so far.
-    pub async fn end_ms(&self, endpoint: &Endpoint) -> store::Result<u64> {
+    /// The end of the period in which a filter's events can be counted: no further one will turn out to have ended by then.
+    pub async fn counted_until_ms(&self, endpoint: &Endpoint, filter: &ReplayFilter) -> store::Result<u64> {
         // The store's clock dates the events, and can be ahead of this one.
         let newest = self.parts.store.attempts(self.workspace, &endpoint.id, None, 1).await?;
-        if endpoint.backlog_events > 0 && endpoint.disabled.is_none() {
-            // A count of the period must include the attempts that have just ended, because its replay will.
-            tokio::time::sleep(COMMIT_TIME).await;
-        }
-        Ok(self.parts.now_ms.max(newest.first().map_or(0, |attempt| attempt.at_ms)) + 1)
+        let end_ms = self.parts.now_ms.max(newest.first().map_or(0, |attempt| attempt.at_ms)) + 1;
+        Ok(match endpoint.oldest_ms {
+            // An event that seems to wait may have just been delivered, though not before it arrived.
+            Some(oldest_ms) if endpoint.disabled.is_none() && !is_of_dropped(filter) => {
+                oldest_ms.clamp(end_ms.saturating_sub(COMMIT_TIME_MS), end_ms)
+            }
+            _ => end_ms,
+        })
     }
+}
+
+/// How many events a replay from the store would send, for a page that has read its [copies](Reader::stored_copies).
+pub fn count_among(copies: &[StoredCopy], filter: &ReplayFilter) -> u64 {
+    Selection::of(filter, copies, &[]).1
+}
+
+fn is_of_dropped(filter: &ReplayFilter) -> bool {
+    filter.dropped == Some(true) || filter.reason.is_some()
 }
 
 /// Each source that has payloads answers with its plan.

@@ -10,6 +10,7 @@ use crate::console::{Browser, link, location};
 use crate::service::{HttpResponse, StoreKind, lane};
 
 promises! {
+    a_count_ends_before_the_deliveries_that_may_not_be_committed_yet,
     send_again_leaves_out_the_events_that_waited_at_the_count,
     a_search_refuses_a_pattern_as_its_type,
     send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept,
@@ -140,6 +141,26 @@ async fn send_again_leaves_out_the_events_that_waited_at_the_count(kind: StoreKi
         location(&submit(&mut browser, &question, "question").await);
         assert_eq!(it.get(&format!("{endpoint}/replay")).await.body["matched"], 1);
     }
+}
+
+async fn a_count_ends_before_the_deliveries_that_may_not_be_committed_yet(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    for event in ["delivered", "dropped", "just-delivered", "in-flight"] {
+        it.append(&endpoint, event).await;
+    }
+    it.deliver(&endpoint).await;
+    it.pass(SECOND);
+    it.attempt(&endpoint, super::FAILED, AfterFailure::Drop).await;
+    it.deliver(&endpoint).await;
+    let mut browser = Browser::of(&it, "acme", false).await;
+    for list in ["attempts?outcome=delivered", "dropped"] {
+        let question = ask(&mut browser, &endpoint, list).await.text;
+        assert!(question.contains("Resend 1 event?"), "{list}: {question}");
+    }
+    it.deliver(&endpoint).await;
+    let question = ask(&mut browser, &endpoint, "attempts").await.text;
+    assert!(question.contains("Resend 4 events?"), "nothing is in flight: {question}");
 }
 
 async fn a_search_refuses_a_pattern_as_its_type(kind: StoreKind) {

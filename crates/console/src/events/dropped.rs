@@ -10,13 +10,16 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
+use futures_util::TryFutureExt;
+use futures_util::future::try_join4;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, EventPath};
 use recadero_api::{Problem, Service};
 use recadero_core::ids::EventId;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::replays::ResendableEvent;
+use recadero_core::store::replays::{ResendableEvent, StoredCopy};
 use recadero_core::store::seek::Seek;
+use recadero_history::count_among;
 
 use super::attempt_summary::path_segment;
 use super::contacts;
@@ -29,8 +32,7 @@ use crate::texts::{Text, Texts};
 use crate::webhooks::enable::may_enable;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
-use crate::webhooks::missing::Missing;
-use crate::webhooks::state::State as WebhookState;
+use crate::webhooks::missing::LostNote;
 use crate::widgets::list_page::{ListPage, PageLinks};
 use crate::widgets::panel::Panel;
 use crate::widgets::periods::Periods;
@@ -108,21 +110,29 @@ async fn list(
         let query = filters.to_url_query(cursor);
         format!("{}/dropped{}{query}", tab.path, if query.is_empty() { "" } else { "?" })
     };
-    let dropped = service.dropped(&at.workspace, &at.endpoint, &filters.to_api(), 0, usize::MAX).await?;
-    let progress = ReplayProgress::find(&service, &page, &at).await?;
+    let history = service.history(&at.workspace);
+    let (copies, replay, lost, views) = try_join4(
+        history.stored_copies(&at.endpoint).err_into::<Problem>(),
+        service.find_replay(&at.workspace, &at.endpoint),
+        service.lost(&at.workspace, &endpoint),
+        Views::find(&service, texts, (&at, &tab.path), &endpoint, View::Dropped),
+    )
+    .await?;
+    let lost = lost.filter(|lost| lost.events_left(replay.as_ref()) > 0);
+    let progress = ReplayProgress::new(&service, &page, &at, replay);
     let may_resend = may_resend(&page, &endpoint);
     let mut send_again = None;
-    if may_resend && !dropped.is_empty() && !progress.is_running() {
-        send_again = resend_button(&service, &page, &at, &tab.path, &filters).await?;
+    let filter = filters.to_api();
+    if may_resend && copies.iter().any(|copy| filter.matches(&copy.event)) && !progress.is_running() {
+        send_again = resend_button(&service, &page, &tab.path, &filters, &copies)?;
     }
+    let dropped: Vec<_> = copies.into_iter().map(|copy| copy.event).filter(|event| filter.matches(event)).collect();
     let mut discarded = None;
     if may_resend && filters.reason.is_none() && service.can_exclude_discarded() {
         let events = dropped.iter().filter(|event| matches!(event.dropped, Some((DropReason::Discarded, _)))).count();
         let query = Filters { reason: Some(DropReason::Discarded), ..filters.clone() }.to_url_query("");
         discarded = (events > 0).then(|| ((texts.dropped.show_discarded)(events as u64), query));
     }
-    let state = WebhookState::find(&service, &at.workspace, &endpoint).await?;
-    let lost = Missing::find(&service, &page, &at, &endpoint, state).await?.lost.filter(|lost| lost.events > 0);
     let count = (texts.log.events)(dropped.len());
     let dropped = seek.select(dropped.into_iter(), PAGE_ROWS + 1, |event, seq| event.seq.cmp(seq));
     let Some(list) = ListPage::new(&seek, dropped, PAGE_ROWS, |row| row.seq.to_string()) else {
@@ -138,12 +148,12 @@ async fn list(
     )
     .await?;
     let list = DroppedEvents {
-        views: Views::find(&service, texts, (&at, &tab.path), &endpoint, View::Dropped).await?,
+        views,
         panel: Panel::new(texts, &tab.path, &params),
         has_contacts: !names.is_empty(),
         tab,
         expires: endpoint.dropped.expires_ms.map(Timestamp),
-        lost: lost.map(|lost| lost.count),
+        lost: lost.map(|lost| LostNote::count(&page, &lost)),
         empty_hint: (texts.dropped.empty_hint)(&retention),
         reasons: reasons(texts),
         count,
@@ -164,17 +174,17 @@ async fn list(
 }
 
 /// Counts as the confirmation does. `None` if the button would send nothing.
-async fn resend_button(
+fn resend_button(
     service: &Service,
     page: &Page,
-    at: &EndpointPath,
     path: &str,
     filters: &Filters,
+    copies: &[StoredCopy],
 ) -> Result<Option<SendAgain>, Problem> {
     let Some(selection) = filters.to_selection() else { return Ok(None) };
     let mut counted = selection.clone();
-    counted.move_to_arrivals(service, at).await?;
-    let events = service.history(&at.workspace).plan_from(&at.endpoint, &counted.to_filter(service)?).await?.events;
+    counted.move_to_arrivals(copies);
+    let events = count_among(copies, &counted.to_filter(service)?);
     let label = (page.texts.replay.counted)(events);
     Ok((events > 0).then(|| SendAgain::named(page, path, &page.context.path, selection, label)))
 }

@@ -38,13 +38,16 @@ pub fn routes() -> Router<Arc<Service>> {
 
 impl ReplayProgress {
     pub async fn find(service: &Service, page: &Page, at: &EndpointPath) -> Result<Self, Problem> {
-        let last = service.find_replay(&at.workspace, &at.endpoint).await?;
+        Ok(Self::new(service, page, at, service.find_replay(&at.workspace, &at.endpoint).await?))
+    }
+
+    pub fn new(service: &Service, page: &Page, at: &EndpointPath, last: Option<Replay>) -> Self {
         let is_recent = |replay: &Replay| service.now_ms() < replay.created_ms.saturating_add(RESULT_SHOWN_MS);
-        Ok(Self {
+        Self {
             page: page.clone(),
             path: format!("{}{}", page.base(), endpoint_path(at)),
             replay: last.filter(|replay| replay.state == ReplayState::Running || is_recent(replay)),
-        })
+        }
     }
 
     pub fn is_running(&self) -> bool {

@@ -104,15 +104,15 @@ async fn replay(
 ) -> Result<Response, Problem> {
     let endpoint = service.entitled_endpoint(&at.workspace, &at.endpoint).await?;
     let mut selection = Selection::of(&form)?;
-    if !form.get("list").is_empty() {
-        selection.move_to_arrivals(&service, &at).await?;
+    let history = service.history(&at.workspace);
+    if !form.get("list").is_empty() && selection.has_period_of_drops() {
+        selection.move_to_arrivals(&history.stored_copies(&at.endpoint).await?);
     }
     let mut filter = selection.to_filter(&service)?;
-    let history = service.history(&at.workspace);
     // Events that arrive or end after the count are not sent twice.
     let counted_until_ms = match form.get("counted_until").parse::<u64>() {
         Ok(until_ms) => until_ms,
-        Err(_) => history.end_ms(&endpoint).await?,
+        Err(_) => history.counted_until_ms(&endpoint, &filter).await?,
     };
     filter.until_ms = Some(filter.period().end.min(counted_until_ms));
     filter.ended_before_ms = Some(counted_until_ms);

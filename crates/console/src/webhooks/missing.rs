@@ -3,7 +3,7 @@
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::store::records::Endpoint;
-use recadero_core::store::replays::ReplayState;
+use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_history::Lost;
 
 use super::questions::endpoint_path;
@@ -52,10 +52,9 @@ impl Missing {
         let mut lost_since_ms = None;
         if let Some(lost) = lost {
             let texts = &page.texts.overview;
-            let is_resent = replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay));
             let advice = if !lost.is_archived {
                 texts.lost_for_good
-            } else if is_resent {
+            } else if replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay)) {
                 texts.lost_resent
             } else if is_ready {
                 lost_since_ms = Some(lost.since_ms);
@@ -63,7 +62,7 @@ impl Missing {
             } else {
                 texts.lost_until_repair
             };
-            missing.lost = Some(LostNote::new(page, &lost, advice, is_resent));
+            missing.lost = Some(LostNote::new(page, &lost, advice, replay.as_ref()));
         }
         if let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running) {
             missing.progress = Some((page.texts.replay.running)(replay.resent, replay.matched));
@@ -102,13 +101,18 @@ fn offer(
 }
 
 impl LostNote {
-    fn new(page: &Page, lost: &Lost, advice: Text, is_resent: bool) -> Self {
+    /// The sentence with the number of events.
+    pub fn count(page: &Page, lost: &Lost) -> String {
+        let label = if lost.is_archived { page.texts.mail.lost } else { page.texts.mail.gone };
+        format!("{label}: {}.", page.context.locale.events(lost.loss.events))
+    }
+
+    fn new(page: &Page, lost: &Lost, advice: Text, replay: Option<&Replay>) -> Self {
         let texts = &page.texts.mail;
-        let label = if lost.is_archived { texts.lost } else { texts.gone };
         Self {
-            count: format!("{label}: {}.", page.context.locale.events(lost.loss.events)),
+            count: Self::count(page, lost),
             advice,
-            events: if is_resent && lost.is_archived && !lost.is_archive_incomplete { 0 } else { lost.loss.events },
+            events: lost.events_left(replay),
             copies: lost.loss.includes_copies().then(|| (texts.lost_copies)(lost.loss.copies)),
             is_archive_incomplete: lost.is_archive_incomplete,
             last: Timestamp(lost.loss.last_ms),

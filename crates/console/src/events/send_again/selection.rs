@@ -2,12 +2,11 @@
 
 use recadero_api::history::dropped::DroppedFilter;
 use recadero_api::request::fields;
-use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::{ContactHash, EventType};
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::replays::ReplayFilter;
+use recadero_core::store::replays::{ReplayFilter, StoredCopy};
 
 use crate::access::form::FormData;
 use crate::events::dropped::reason_name;
@@ -80,12 +79,13 @@ impl Selection {
         fields
     }
 
+    pub fn has_period_of_drops(&self) -> bool {
+        self.dropped == Some(true) && self.since_ms.or(self.until_ms).is_some()
+    }
+
     /// Turns a period in which events were dropped into the one in which they arrived, which can be days earlier. Lists go
     /// by the first, and replays by the second.
-    pub async fn move_to_arrivals(&mut self, service: &Service, at: &EndpointPath) -> Result<(), Problem> {
-        if self.dropped != Some(true) || self.since_ms.or(self.until_ms).is_none() {
-            return Ok(());
-        }
+    pub fn move_to_arrivals(&mut self, copies: &[StoredCopy]) {
         let filter = DroppedFilter {
             reason: self.reason,
             event_type: (!self.event_type.is_empty()).then_some(self.event_type.as_str()),
@@ -95,7 +95,7 @@ impl Selection {
         };
         let mut within = Vec::new();
         let mut later = Vec::new();
-        for event in service.dropped(&at.workspace, &at.endpoint, &filter, 0, usize::MAX).await? {
+        for event in copies.iter().map(|copy| &copy.event).filter(|event| filter.matches(event)) {
             match event.dropped.zip(self.until_ms) {
                 Some(((_, dropped_ms), until_ms)) if dropped_ms >= until_ms => later.push(event.received_ms),
                 _ => within.push(event.received_ms),
@@ -105,7 +105,6 @@ impl Selection {
         later.retain(|received_ms| *received_ms > last_ms);
         self.since_ms = self.since_ms.map(|since_ms| within.into_iter().fold(since_ms, u64::min));
         self.until_ms = self.until_ms.map(|until_ms| later.into_iter().fold(until_ms, u64::min));
-        Ok(())
     }
 
     pub fn to_filter(&self, service: &Service) -> Result<ReplayFilter, Problem> {
