@@ -188,7 +188,7 @@ async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
     };
     let text = text.map_err(|problem| anyhow!("the file {name} {problem}"))?;
     let document = Document::parse(&text).with_context(|| name.clone())?;
-    let mut file: File = document.read().with_context(|| name.clone())?;
+    let mut file = File::read(&document).with_context(|| name.clone())?;
     refuse_faults(&name, &document, file.check())?;
     for line in document.commented_values(&text, &SECRET_FIELDS) {
         eprintln!(
@@ -293,9 +293,36 @@ fn json_line(step: &PlannedStep, created: Option<&Value>, dry_run: bool) -> Valu
 
 #[cfg(test)]
 mod tests {
+    use recadero_api::endpoints::EndpointView;
+    use recadero_api::endpoints::create::Create;
+    use utoipa::PartialSchema;
+
     use super::*;
 
     const EXAMPLE: &str = include_str!("endpoints/example.yaml");
+
+    fn fields_of<T: PartialSchema>() -> Vec<String> {
+        json!(T::schema())["properties"].as_object().expect("fields").keys().cloned().collect()
+    }
+
+    /// The mistake of an endpoint with this further field, or an empty text.
+    fn mistake_with(field: &str) -> String {
+        let text = format!("workspaces: [{{id: a, endpoints: [{{url: u, events: [], {field}}}]}}]");
+        let file = Document::parse(&text).and_then(|document| File::read(&document));
+        file.err().map(|mistake| mistake.sentence).unwrap_or_default()
+    }
+
+    #[test]
+    fn a_file_may_have_the_fields_of_requests_and_responses_and_no_others() {
+        for name in [fields_of::<Create>(), fields_of::<EndpointView>()].concat() {
+            assert!(!mistake_with(&format!("{name}: 1")).contains("unknown field"), "{name}");
+        }
+        assert_eq!(mistake_with("lost: {events: 3}"), "");
+        assert_eq!(mistake_with("lane: 1"), "unknown field lane; did you mean lanes?");
+        for misplaced in ["entitled: true", "rate: {events: 1, lost: 1}"] {
+            assert!(mistake_with(misplaced).starts_with("unknown field"), "{misplaced}");
+        }
+    }
 
     #[test]
     fn the_example_has_every_field() {
@@ -303,7 +330,11 @@ mod tests {
         // Fields with their default values are left out or empty.
         let Value::Object(workspace) = serde_json::to_value(&file.workspaces[0]).expect("JSON") else { panic!() };
         let Value::Object(endpoint) = workspace["endpoints"][0].clone() else { panic!() };
-        assert_eq!((workspace.len(), endpoint.len()), (9, 22), "add new fields to the example");
+        assert_eq!(workspace.len(), 9, "add new fields to the example");
+        let mut missing = fields_of::<Create>();
+        missing.retain(|name| !endpoint.contains_key(name));
+        // The example has the default `format`, which its batches need. Its last line names the others.
+        assert_eq!(missing, ["ed25519_key", "format", "ignore_plan", "older_secrets"], "add new fields to the example");
         for (name, value) in workspace.iter().chain(&endpoint) {
             let is_default = value.is_null() || *value == "" || *value == (name == "keep_payloads");
             assert!(!is_default, "{name} has no example");

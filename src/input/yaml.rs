@@ -20,13 +20,28 @@ use serde::de::DeserializeOwned;
 
 use self::tree::Node;
 pub use self::value::PATTERN;
-use self::value::Value;
+use self::value::{IsIgnored, Value};
 
 /// Writes a value so that it is read as it was. A block of text would lose empty lines at its end.
 pub fn write(value: &impl Serialize) -> anyhow::Result<String> {
     let yaml = serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false })?;
-    // A name in a pattern can begin with what looks like indentation. JSON has it in quotes.
-    Ok(if syntax::with_plain_indentation(&yaml) == yaml { yaml } else { serde_json::to_string_pretty(value)? + "\n" })
+    if syntax::with_plain_indentation(&yaml) == yaml && !yaml.contains(needs_escape) {
+        return Ok(yaml);
+    }
+    // A customer's text begins with what looks like indentation, or needs an escape. JSON has every text in quotes.
+    let mut json = String::new();
+    for character in serde_json::to_string_pretty(value)?.chars() {
+        match needs_escape(character) {
+            true => json += &format!("\\u{:04x}", u32::from(character)),
+            false => json.push(character),
+        }
+    }
+    Ok(json + "\n")
+}
+
+/// Whether JSON allows a character as it is, but YAML does not.
+fn needs_escape(character: char) -> bool {
+    matches!(character, '\u{7f}'..='\u{9f}' | '\u{fffe}' | '\u{ffff}')
 }
 
 /// A parsed file.
@@ -51,7 +66,12 @@ impl Document {
 
     /// Reads the file into a type.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, Mistake> {
-        serde_path_to_error::deserialize(Value { node: &self.root, key: "" }).map_err(|error| Mistake {
+        self.read_ignoring(|_, _| false)
+    }
+
+    /// Like [`Document::read`], but some unknown fields are no mistakes. Their struct must not have `deny_unknown_fields`.
+    pub fn read_ignoring<T: DeserializeOwned>(&self, is_ignored: IsIgnored) -> Result<T, Mistake> {
+        serde_path_to_error::deserialize(Value { node: &self.root, key: "", is_ignored }).map_err(|error| Mistake {
             place: error.inner().place,
             ..Mistake::of_serde(error.path(), &error.inner().message)
         })

@@ -1,24 +1,29 @@
 //! The format of the file: the desired workspaces and endpoints, with the API's field names.
 //!
 //! Responses of the API are valid files: read-only fields are ignored, and a header without a value keeps its current
-//! value. Unknown fields are errors.
+//! value. Unknown fields are errors. An endpoint's settings come from the API's list, and its read-only fields from the
+//! schema of the response, so a new one of either kind needs no change here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::LazyLock;
 
+use recadero_api::endpoints::EndpointView;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{WORKSPACE_RULE, WorkspaceId};
+use recadero_core::parsing::input::mistake::Mistake;
 use recadero_core::parsing::input::typed::{clean, trim};
 use recadero_core::routing::conditions::PatternJson;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::OnExhausted;
 use recadero_core::settings::success::SuccessRule;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
-use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value, json};
+use utoipa::PartialSchema;
 
-use crate::input::yaml;
+use crate::input::yaml::{self, Document};
 
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -47,6 +52,10 @@ impl Fault {
 }
 
 impl File {
+    pub fn read(document: &Document) -> Result<Self, Mistake> {
+        document.read_ignoring(is_read_only)
+    }
+
     /// Cleans the ids and names, and checks what the API cannot.
     pub fn check(&mut self) -> Vec<Fault> {
         let (mut faults, mut ids) = (Vec::new(), BTreeSet::new());
@@ -70,6 +79,17 @@ impl File {
     }
 }
 
+/// Whether a field that a struct of the file lacks is one that responses have.
+fn is_read_only(struct_name: &str, field: &str) -> bool {
+    static ENDPOINT_SCHEMA: LazyLock<Value> = LazyLock::new(|| json!(EndpointView::schema()));
+    match struct_name {
+        "Workspace" => field == "entitled",
+        // Commands such as `endpoints show --json` add `workspace` to the response.
+        "Endpoint" => field == "workspace" || ENDPOINT_SCHEMA["properties"].get(field).is_some(),
+        _ => false,
+    }
+}
+
 /// YAML ends the text after `>` or `|` with a line break.
 fn remove_line_end(text: &mut String) {
     text.truncate(text.trim_end_matches('\n').len());
@@ -77,7 +97,6 @@ fn remove_line_end(text: &mut String) {
 
 /// The desired state of a workspace.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub struct Workspace {
     /// The platform's id of the workspace.
     pub id: String,
@@ -105,8 +124,6 @@ pub struct Workspace {
     /// All endpoints: others are deleted. Without this field, the endpoints do not change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoints: Option<Vec<Endpoint>>,
-    #[serde(default, skip_serializing)]
-    entitled: ReadOnly,
 }
 
 impl Workspace {
@@ -126,113 +143,84 @@ impl Workspace {
     }
 }
 
-/// The desired state of an endpoint.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Endpoint {
-    /// The id. An endpoint without an id, or with an unknown one, is matched by its URL.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub id: Option<String>,
-    /// The platform's own id, by which an endpoint is matched first. Without it, the current one stays.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub external_id: Option<String>,
-    /// The URL that events are sent to.
-    pub url: String,
-    /// Whether it gets events, or messages for a chat service.
-    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "BodyFormat::is_json")]
-    pub format: BodyFormat,
-    /// The language of these messages. Without it, the current one stays, and a new endpoint gets that of its workspace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub locale: Option<String>,
-    /// The subscribed event types.
-    pub events: Vec<String>,
-    /// Conditions on the content of events, by event type.
-    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "BTreeMap::is_empty")]
-    pub conditions: BTreeMap<String, Pattern>,
-    #[serde(default, deserialize_with = "or_default")]
-    pub description: String,
-    /// The number of lanes. Events of different lanes are delivered concurrently.
-    #[serde(default = "one")]
-    pub lanes: u16,
-    /// Custom headers.
-    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Headers::is_empty")]
-    pub headers: Headers,
-    /// The credentials for the receiver. Without its secret part, it keeps the current one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub auth: Option<Auth>,
-    /// The client certificate and its private key. What the API shows of a certificate keeps the current one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client_certificate: Option<Certificate>,
-    /// Whether events are also signed with Ed25519.
-    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
-    pub ed25519: bool,
-    /// The highest rate at which events are sent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rate: Option<Rate>,
-    /// The limits of batches. Without it, each event has a request of its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub batch: Option<Batch>,
-    /// Whether the endpoint may be enabled automatically. Without it, the operator's default applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recover: Option<bool>,
-    /// That default, in a response of the API.
-    #[serde(default, skip_serializing)]
-    pub recover_by_default: bool,
-    /// What follows an event's last attempt. Without it, the operator's default applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub on_exhausted: Option<OnExhausted>,
-    /// The statuses that count as delivered. Without it, the operator's default applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub success: Option<SuccessRule>,
-    /// The time limit of an attempt. Without it, the operator's default applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub timeout_seconds: Option<u32>,
-    /// The signing secret. Without it, the current one stays, and a new endpoint gets a random one.
-    #[serde(default, deserialize_with = "or_empty", skip_serializing_if = "Option::is_none")]
-    pub secret: Option<String>,
-    /// A secret that also signs, until `previous_secret_until`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    previous_secret: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    previous_secret_until: Option<String>,
-    /// Further secrets that also sign.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    older_secrets: Option<Vec<OlderSecret>>,
-    /// The private key of the Ed25519 signatures.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    ed25519_key: Option<String>,
-    /// The status of a new endpoint. That of an existing one does not change.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub status: Option<String>,
-    /// The status that the API shows of an existing endpoint.
-    #[serde(skip)]
-    pub shown_status: Option<String>,
-    /// Whether a new endpoint is created whatever the workspace's plan.
-    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
-    pub ignore_plan: bool,
-    #[serde(default, deserialize_with = "not_a_switch", skip_serializing)]
-    disabled: ReadOnly,
-    #[serde(default, skip_serializing)]
-    health: ReadOnly,
-    #[serde(default, skip_serializing)]
-    backlog: ReadOnly,
-    #[serde(default, skip_serializing)]
-    dropped: ReadOnly,
-    #[serde(default, skip_serializing)]
-    on_exhausted_is_default: bool,
-    #[serde(skip)]
-    pub default_on_exhausted: Option<OnExhausted>,
-    #[serde(default, skip_serializing)]
-    last_attempt: ReadOnly,
-    #[serde(default, skip_serializing)]
-    secret_overlap_until: ReadOnly,
-    #[serde(default, skip_serializing)]
-    created_at: ReadOnly,
-    #[serde(default, skip_serializing)]
-    updated_at: ReadOnly,
+/// The type of a setting in the file. A request describes a change and the file a state, so some types differ.
+#[rustfmt::skip]
+macro_rules! type_in_file {
+    (auth: $in_request:ty) => { Option<Auth> };
+    (client_certificate: $in_request:ty) => { Option<Certificate> };
+    (rate: $in_request:ty) => { Option<Rate> };
+    (batch: $in_request:ty) => { Option<Batch> };
+    (recover: $in_request:ty) => { Option<bool> };
+    (timeout_seconds: $in_request:ty) => { Option<u32> };
+    (format: $in_request:ty) => { BodyFormat };
+    ($other:ident: $in_request:ty) => { $in_request };
 }
 
-recadero_api::assert_has_every_setting!(Endpoint);
+/// Defines [`Endpoint`] with the API's settings.
+macro_rules! endpoint {
+    ($($(#[$attribute:meta])* $name:ident: $in_request:ty,)*) => {
+        /// The desired state of an endpoint. `example.yaml` explains the fields.
+        #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+        pub struct Endpoint {
+            /// An endpoint without an id, or with an unknown one, is matched by its URL.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub id: Option<String>,
+            /// The platform's own id, by which an endpoint is matched first. Without it, the current one stays.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub external_id: Option<String>,
+            pub url: String,
+            pub events: Vec<String>,
+            #[serde(default, deserialize_with = "or_default", skip_serializing_if = "BTreeMap::is_empty")]
+            pub conditions: BTreeMap<String, Pattern>,
+            #[serde(default, deserialize_with = "or_default")]
+            pub description: String,
+            #[serde(default = "one")]
+            pub lanes: u16,
+            #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Headers::is_empty")]
+            pub headers: Headers,
+            $(
+                #[serde(default, deserialize_with = "or_default", skip_serializing_if = "is_default")]
+                pub $name: type_in_file!($name: $in_request),
+            )*
+
+            // The fields of an import.
+            #[serde(default, deserialize_with = "or_empty", skip_serializing_if = "Option::is_none")]
+            secret: Option<String>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            previous_secret: Option<String>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            previous_secret_until: Option<String>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            older_secrets: Option<Vec<OlderSecret>>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            ed25519_key: Option<String>,
+            /// The status of a new endpoint. That of an existing one does not change.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub status: Option<String>,
+            #[serde(default, deserialize_with = "or_default", skip_serializing_if = "is_default")]
+            ignore_plan: bool,
+
+            // The fields of responses that must not be ignored.
+            #[serde(default, skip_serializing)]
+            pub recover_by_default: bool,
+            #[serde(default, skip_serializing)]
+            on_exhausted_is_default: bool,
+            #[serde(default, deserialize_with = "not_a_switch", skip_serializing)]
+            disabled: (),
+            #[serde(skip_serializing)]
+            pub export: Option<Value>,
+
+            /// The status that the API shows of an existing endpoint.
+            #[serde(skip)]
+            pub shown_status: Option<String>,
+            /// The operator's rule, if an existing endpoint has none of its own.
+            #[serde(skip)]
+            pub default_on_exhausted: Option<OnExhausted>,
+        }
+    };
+}
+
+recadero_api::with_endpoint_settings!(endpoint! {});
 
 /// A secret before the previous one.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -319,10 +307,6 @@ pub enum Headers {
     Values(BTreeMap<String, String>),
 }
 
-/// A field of the API's responses that cannot be set. It is accepted and ignored.
-#[derive(Clone, Debug, Default, Deserialize)]
-struct ReadOnly(#[allow(dead_code)] Option<IgnoredAny>);
-
 impl Endpoint {
     /// The fields as JSON. Most of those that have their default values are left out.
     pub fn fields(&self) -> Map<String, Value> {
@@ -340,12 +324,6 @@ impl Endpoint {
     pub fn own_on_exhausted(&self, current: &Self) -> Option<OnExhausted> {
         let is_copied_default = self.on_exhausted_is_default && self.on_exhausted == current.default_on_exhausted;
         self.on_exhausted.filter(|_| !is_copied_default)
-    }
-}
-
-impl PartialEq for ReadOnly {
-    fn eq(&self, _: &Self) -> bool {
-        true
     }
 }
 
@@ -376,9 +354,9 @@ impl Headers {
 }
 
 /// Responses have the reason in `disabled`. Other senders have a Boolean there, which must not be ignored.
-fn not_a_switch<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ReadOnly, D::Error> {
+fn not_a_switch<'de, D: Deserializer<'de>>(deserializer: D) -> Result<(), D::Error> {
     match Value::deserialize(deserializer)? {
-        Value::Null | Value::Object(_) => Ok(ReadOnly::default()),
+        Value::Null | Value::Object(_) => Ok(()),
         _ => Err(de::Error::custom("cannot be set; remove it, and write status: disabled for a disabled endpoint")),
     }
 }
@@ -466,6 +444,10 @@ fn with_values<E: de::Error>(texts: BTreeMap<String, Option<String>>) -> Result<
         .map(|(name, text)| Some((name, text?)))
         .collect::<Option<_>>()
         .ok_or_else(|| de::Error::custom(advice))
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 fn yes() -> bool {

@@ -262,6 +262,9 @@ fn compared_fields(endpoint: &Endpoint, other: &Endpoint, current: &Endpoint) ->
 }
 
 fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<PlannedStep, Fault> {
+    if desired.export.is_some() {
+        return Err(Fault::new("export", "a new endpoint would not get these secrets; move them up, beside url"));
+    }
     require_certificate(desired)?;
     if let Headers::Names(names) = &desired.headers
         && !names.is_empty()

@@ -29,21 +29,25 @@ impl de::Error for Error {
     }
 }
 
+/// Whether a file may have a field that the struct with this name lacks.
+pub type IsIgnored = fn(struct_name: &str, field: &str) -> bool;
+
 /// A node with the name of its field.
 #[derive(Clone, Copy)]
 pub struct Value<'a> {
     pub node: &'a Node,
     pub key: &'a str,
+    pub is_ignored: IsIgnored,
 }
 
 impl<'a> Value<'a> {
-    fn of_field(field: &'a Field) -> Self {
-        Self { node: &field.value, key: &field.name }
+    fn field(self, field: &'a Field) -> Self {
+        Self { node: &field.value, key: &field.name, ..self }
     }
 
     /// The entries of `numeric` are its values. Any other list is that of a field that happens to have such a name.
     fn entry(self, node: &'a Node) -> Self {
-        Self { node, key: if self.key == "numeric" { self.key } else { "" } }
+        Self { node, key: if self.key == "numeric" { self.key } else { "" }, ..self }
     }
 
     fn text(self) -> Option<&'a str> {
@@ -81,7 +85,7 @@ impl<'a> Value<'a> {
                 format!("[{}]", entries.iter().map(|node| self.entry(node).pattern()).collect::<Vec<_>>().join(","))
             }
             Kind::Fields(fields) => {
-                let field = |field: &Field| format!("{}:{}", quoted(&field.name), Value::of_field(field).pattern());
+                let field = |field: &Field| format!("{}:{}", quoted(&field.name), self.field(field).pattern());
                 format!("{{{}}}", fields.iter().map(field).collect::<Vec<_>>().join(","))
             }
         }
@@ -127,8 +131,9 @@ impl<'de> Deserializer<'de> for Value<'_> {
                 Scalar::Text => visitor.visit_str(text),
             },
             Kind::List(entries) => visitor.visit_seq(SeqDeserializer::new(entries.iter().map(|it| self.entry(it)))),
-            Kind::Fields(fields) => visitor
-                .visit_map(MapDeserializer::new(fields.iter().map(|field| (&*field.name, Value::of_field(field))))),
+            Kind::Fields(fields) => {
+                visitor.visit_map(MapDeserializer::new(fields.iter().map(|field| (&*field.name, self.field(field)))))
+            }
         })
     }
 
@@ -167,7 +172,7 @@ impl<'de> Deserializer<'de> for Value<'_> {
 
     fn deserialize_struct<V: Visitor<'de>>(
         self,
-        _name: &'static str,
+        name: &'static str,
         known: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
@@ -177,7 +182,8 @@ impl<'de> Deserializer<'de> for Value<'_> {
             Kind::List(_) => return self.placed(Err(de::Error::invalid_type(de::Unexpected::Seq, &visitor))),
             _ => return self.deserialize_any(visitor),
         };
-        let Some(unknown) = fields.iter().find(|field| !known.contains(&&*field.name)) else {
+        let is_accepted = |field: &str| known.contains(&field) || (self.is_ignored)(name, field);
+        let Some(unknown) = fields.iter().find(|field| !is_accepted(&field.name)) else {
             return self.deserialize_any(visitor);
         };
         let error = match unknown.is_showable() {

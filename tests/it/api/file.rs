@@ -60,6 +60,30 @@ async fn applying_an_export_changes_nothing() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn every_response_with_an_endpoint_can_be_applied() {
+    let service = Service::start(&[]).await;
+    let endpoint = service.connect("acme", "https://r.example/").await;
+    let file = |workspace: &str, response: &Value| {
+        json!({"workspaces": [{"id": workspace, "plan": "advanced", "endpoints": [response]}]}).to_string()
+    };
+    for (method, path, body, field) in [
+        ("PATCH", "", json!({"events": ["mesage.*"]}), "warnings"),
+        ("POST", "/disable", Value::Null, "disabled"),
+        ("POST", "/enable", json!({"backlog": "all"}), "restored"),
+        ("POST", "/rotate-secret", Value::Null, "secret"),
+        ("POST", "/reveal-secret?export=true", Value::Null, "export"),
+    ] {
+        let response = service.call_endpoint(&endpoint, method, path, body).await;
+        assert!(!response[field].is_null(), "{response}");
+        assert_eq!(apply(&service, file("acme", &response), &[]).await, (0, "no changes\n".to_owned()), "{field}");
+    }
+    let revealed = service.call_endpoint(&endpoint, "POST", "/reveal-secret?export=true", Value::Null).await;
+    let (status, output) = apply(&service, file("other", &revealed), &[]).await;
+    assert!(status == 1 && output.contains("export: a new endpoint would not get these secrets"), "{output}");
+}
+
 /// Compared with [`start_with_endpoints`], it changes, adds and omits an endpoint, and adds a workspace.
 const FILE: &str = "
 workspaces:

@@ -23,6 +23,43 @@ use crate::setup::client_certificate::CertificateChange;
 use crate::setup::rate::RateChange;
 use crate::setup::receiver_auth::AuthChange;
 
+/// The list of an endpoint's optional settings. It calls another macro with them, followed by the given fields. Both
+/// requests and the file of `recadero endpoints apply` are defined in this way.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! with_endpoint_settings {
+    ($define:ident! { $($further_fields:tt)* }) => {
+        $define! {
+            #[schema(schema_with = schemas::receiver_auth)]
+            auth: Option<AuthChange>,
+            #[schema(schema_with = schemas::client_certificate)]
+            client_certificate: Option<CertificateChange>,
+            /// Whether events are also signed with Ed25519, which receivers verify with a public key. It is off for a new
+            /// endpoint by default. Turning it off and on again creates a new key.
+            ed25519: bool,
+            #[schema(schema_with = schemas::rate)]
+            rate: Option<RateChange>,
+            #[schema(schema_with = schemas::batch)]
+            batch: Option<BatchChange>,
+            /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it. The
+            /// operator decides whether and when such endpoints are tried again. It is off for a new endpoint by default,
+            /// unless the operator has turned it on.
+            recover: bool,
+            #[schema(schema_with = schemas::on_exhausted)]
+            on_exhausted: Option<OnExhausted>,
+            #[schema(schema_with = schemas::success)]
+            success: Option<SuccessRule>,
+            #[schema(schema_with = schemas::timeout_seconds)]
+            timeout_seconds: Option<Integer<u32>>,
+            #[schema(schema_with = schemas::body_format)]
+            format: Option<BodyFormat>,
+            #[schema(schema_with = schemas::message_locale)]
+            locale: Option<String>,
+            $($further_fields)*
+        }
+    };
+}
+
 /// Defines both requests. A setting has its type in [`Create`], where it has its default value if it is missing or null.
 /// In [`Patch`] it has an `Option` of that type, which is `None` if it is missing.
 macro_rules! requests {
@@ -134,46 +171,11 @@ macro_rules! requests {
                 }
             }
         }
-
-        /// Does not compile unless a struct has a field for each setting.
-        #[doc(hidden)]
-        #[macro_export]
-        macro_rules! assert_has_every_setting {
-            ($owner:ty) => {
-                const _: fn(&$owner) = |owner| {
-                    $(let _ = &owner.$name;)*
-                };
-            };
-        }
     };
 }
 
-requests! {
-    #[schema(schema_with = schemas::receiver_auth)]
-    auth: Option<AuthChange>,
-    #[schema(schema_with = schemas::client_certificate)]
-    client_certificate: Option<CertificateChange>,
-    /// Whether events are also signed with Ed25519, which receivers verify with a public key. It is off for a new endpoint by
-    /// default. Turning it off and on again creates a new key.
-    ed25519: bool,
-    #[schema(schema_with = schemas::rate)]
-    rate: Option<RateChange>,
-    #[schema(schema_with = schemas::batch)]
-    batch: Option<BatchChange>,
-    /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it. The operator
-    /// decides whether and when such endpoints are tried again. It is off for a new endpoint by default, unless the
-    /// operator has turned it on.
-    recover: bool,
-    #[schema(schema_with = schemas::on_exhausted)]
-    on_exhausted: Option<OnExhausted>,
-    #[schema(schema_with = schemas::success)]
-    success: Option<SuccessRule>,
-    #[schema(schema_with = schemas::timeout_seconds)]
-    timeout_seconds: Option<Integer<u32>>,
-    #[schema(schema_with = schemas::body_format)]
-    format: Option<BodyFormat>,
-    #[schema(schema_with = schemas::message_locale)]
-    locale: Option<String>,
+// Besides the settings, requests have the fields of an import.
+with_endpoint_settings!(requests! {
     #[schema(schema_with = schemas::import::external_id)]
     external_id: Option<String>,
     #[schema(schema_with = schemas::import::secret)]
@@ -186,7 +188,7 @@ requests! {
     older_secrets: Option<Vec<OlderSecret>>,
     #[schema(schema_with = schemas::import::ed25519_key)]
     ed25519_key: Option<String>,
-}
+});
 
 /// The type of a setting.
 pub trait Setting {
