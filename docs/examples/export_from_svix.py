@@ -104,7 +104,7 @@ class Export:
         if rate_of(app):
             notes.append("its rate now applies to each endpoint without a rate of its own")
         if app.metadata:
-            notes.append(f"metadata is not kept: {', '.join(app.metadata)}")
+            notes.append(f"the application's metadata is not kept: {', '.join(app.metadata)}")
         lines, endpoints = [f"{name}\t-\t{note}" for note in notes], []
         for endpoint in self.pages(self.svix.endpoint.list, EndpointListOptions, app.id):
             entry, notes = self.endpoint(app.id, endpoint)
@@ -115,13 +115,15 @@ class Export:
     def endpoint(self, app: str, endpoint: EndpointOut) -> tuple[Fields, list[str]]:
         # An endpoint with an obstacle stays disabled, because its receiver would get other requests than today.
         obstacles: list[str] = []
-        notes = [f"metadata is not kept: {', '.join(endpoint.metadata)}"] if endpoint.metadata else []
+        notes: list[str] = []
         fields: Fields = {
             "external_id": endpoint.id,
             "url": endpoint.url,
             "description": one_line(endpoint.description, 500, "description", notes),
             "events": endpoint.event_types or (endpoint.model_extra or {}).get("filterTypes") or ["*"],
         }
+        if endpoint.metadata:
+            fields["metadata"] = endpoint.metadata
         key = self.call(self.svix.endpoint.get_secret, app, endpoint.id).key
         if key.startswith("whpk_"):
             fields["ed25519"] = True

@@ -5,6 +5,7 @@ mod chat;
 mod client_certificates;
 mod conditions;
 mod editing;
+mod metadata;
 mod pace;
 mod receiver_auth;
 mod success;

@@ -38,7 +38,7 @@ async fn creating_an_endpoint_returns_201_with_its_id_and_secret(kind: StoreKind
         "id": id, "url": "https://r.example/hook?x=1", "events": ["message.sent", "order.placed"],
         "conditions": {}, "description": "CRM", "lanes": 8, "headers": ["x-api-key"], "auth": null,
         "client_certificate": null, "ed25519": false, "rate": null, "recover": false,
-        "batch": null, "format": "json",
+        "batch": null, "format": "json", "metadata": {},
         "on_exhausted": "drop", "on_exhausted_is_default": true, "status": "enabled", "disabled": null,
         "dropped": {"events": 0, "oldest_at": null, "expires_at": null},
         "health": {

@@ -3,5 +3,6 @@
 mod batches;
 mod chat;
 mod conditions;
+mod metadata;
 mod subscriptions;
 mod timeouts;

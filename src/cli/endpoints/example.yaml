@@ -15,6 +15,7 @@ workspaces:                       # workspaces that are not listed do not change
         format: json                            # slack, teams or discord get messages, and no batches; default: json
         locale: es                              # the language of these messages; default: the workspace's
         description: To the CRM
+        metadata: {team: billing}               # your own texts, which are never sent; other entries are removed
         lanes: 4                                # events that are delivered at the same time; default: 1
         headers: {X-Api-Key: secret}            # [X-Api-Key] keeps the current value
         auth: {type: basic, username: recadero, password: secret}  # without the password, it keeps the current one

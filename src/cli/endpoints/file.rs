@@ -2,7 +2,7 @@
 //!
 //! Responses of the API are valid files: read-only fields are ignored, and a header without a value keeps its current
 //! value. Unknown fields are errors. An endpoint's settings come from the API's list, and its read-only fields from the
-//! schema of the response, so a new one of either kind needs no change here.
+//! schema of the response, so the file accepts new ones of both kinds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -153,6 +153,7 @@ macro_rules! type_in_file {
     (recover: $in_request:ty) => { Option<bool> };
     (timeout_seconds: $in_request:ty) => { Option<u32> };
     (format: $in_request:ty) => { BodyFormat };
+    (metadata: $in_request:ty) => { BTreeMap<String, String> };
     ($other:ident: $in_request:ty) => { $in_request };
 }
 

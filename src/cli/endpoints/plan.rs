@@ -183,6 +183,12 @@ fn change_endpoint(
         let removed = current.conditions.keys().filter(|event_type| !is_kept(event_type));
         conditions.extend(removed.map(|event_type| (event_type.clone(), Value::Null)));
     }
+    // The API keeps the entries that a request does not name.
+    if let Some(Value::Object(metadata)) = body.get_mut("metadata") {
+        for name in current.metadata.keys() {
+            metadata.entry(name).or_insert(Value::Null);
+        }
+    }
 
     // With it, a new URL is an import.
     if let Some(id) = &desired.external_id {

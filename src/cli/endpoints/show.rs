@@ -42,14 +42,15 @@ fn describe(endpoint: &Record, replay: String) -> String {
         Some(oldest) => format!("{} since {oldest}", summary["events"]),
         None => text(&summary["events"]),
     };
-    let conditions = endpoint.raw("conditions").filter(|json| *json != "{}").unwrap_or_default();
+    let map = |name: &str| endpoint.raw(name).filter(|json| *json != "{}").unwrap_or_default().to_owned();
     output::fields([
         ("id", endpoint.text("id")),
         ("external id", endpoint.text("external_id")),
         ("url", endpoint.text("url")),
         ("description", endpoint.text("description")),
+        ("metadata", map("metadata")),
         ("events", text(&endpoint.value("events"))),
-        ("conditions", conditions.to_owned()),
+        ("conditions", map("conditions")),
         ("lanes", text(&endpoint.value("lanes"))),
         ("status", list::status(endpoint)),
         ("disabled at", text(&endpoint.value("disabled")["at"])),

@@ -390,3 +390,26 @@ async fn a_file_sets_and_removes_batches_and_changes_nothing_the_second_time() {
         assert!(status != 0 && output.contains("endpoints[0].batch"), "{invalid}: {output}");
     }
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_endpoint_has_exactly_the_metadata_of_its_file() {
+    let service = Service::start(&[]).await;
+    let file = |metadata: &str| {
+        let endpoint = format!("{{url: 'https://r.example/', events: ['*']{metadata}}}");
+        format!("workspaces: [{{id: acme, plan: advanced, endpoints: [{endpoint}]}}]")
+    };
+    for (metadata, expected) in [
+        (", metadata: {id: 007, paid: true, 1: 1.10}", json!({"id": "007", "paid": "true", "1": "1.10"})),
+        (", metadata: {id: 007, team: ''}", json!({"id": "007", "team": ""})),
+        ("", json!({})),
+    ] {
+        assert_eq!(apply(&service, file(metadata), &[]).await.0, 0, "{metadata}");
+        assert_eq!(all_workspaces(&service).await["workspaces"][0]["endpoints"][0]["metadata"], expected);
+        assert_eq!(apply(&service, file(metadata), &[]).await, (0, "no changes\n".to_owned()));
+    }
+    for invalid in ["{a:b}", "{a: [b]}", "[a]", &format!("{{a: {}}}", "b".repeat(4096))] {
+        let (status, output) = apply(&service, file(&format!(", metadata: {invalid}")), &[]).await;
+        assert!(status == 1 && output.contains("line 1") && output.contains("endpoints[0].metadata"), "{output}");
+    }
+}

@@ -103,22 +103,24 @@ async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_chat_format_is_refused_until_the_storage_format_is_8() {
+async fn a_chat_format_and_metadata_are_refused_until_the_storage_format_is_8() {
     let (redis, _rabbit, installation) = start().await;
     redis.cli(&["HSET", "recadero:meta", "schema", "7", "partitions", &PARTITIONS]).await;
     let process = installation.serve().await;
     set_plan(&process, "acme").await;
     let (list, url) = ("/v1/workspaces/acme/endpoints", "http://127.0.0.1:9/");
     let endpoint = format!("{list}/{}", create_endpoint(&process, "acme", url, 1).await);
-    let body = |format| json!({"url": url, "events": ["*"], "format": format});
+    let body = |format, metadata| json!({"url": url, "events": ["*"], "format": format, "metadata": metadata});
     for (method, path) in [("POST", list), ("PATCH", &endpoint)] {
-        assert!(process.api(method, path, Some(&body("json"))).await.0 < 300);
-        let (status, problem) = process.api(method, path, Some(&body("slack"))).await;
-        assert!(status == 409 && problem["detail"].as_str().unwrap().contains("storage format 8"), "{problem}");
+        assert!(process.api(method, path, Some(&body("json", json!({})))).await.0 < 300);
+        for refused in [body("slack", json!({})), body("json", json!({"a": "b"}))] {
+            let (status, problem) = process.api(method, path, Some(&refused)).await;
+            assert!(status == 409 && problem["detail"].as_str().unwrap().contains("storage format 8"), "{problem}");
+        }
     }
     assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
     until("the request is accepted", TIMEOUT, async || {
-        process.api("PATCH", &endpoint, Some(&body("slack"))).await.0 == 200
+        process.api("PATCH", &endpoint, Some(&body("slack", json!({"a": "b"})))).await.0 == 200
     })
     .await;
 }

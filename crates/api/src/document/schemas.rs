@@ -45,7 +45,7 @@ pub use self::conditions::{
 };
 pub use self::receiver_auth::{TOKEN_PARAMS, receiver_auth, shown_params, token_params};
 pub use self::token::{new_staff_token, new_token};
-use crate::request::fields::{DESCRIPTION_CHARS_MAX, EVENTS_MAX, NAME_CHARS_MAX, NOTIFY_MAX};
+use crate::request::fields::{DESCRIPTION_CHARS_MAX, EVENTS_MAX, METADATA_BYTES_MAX, NAME_CHARS_MAX, NOTIFY_MAX};
 
 /// The name of the schema for the event types that an installation accepts.
 pub const EVENT_TYPE: &str = "EventTypeName";
@@ -170,6 +170,21 @@ fn text(description: &str, chars_max: usize) -> Object {
 
 pub fn description() -> Object {
     text("A description for display. Null is the same as an empty string.", DESCRIPTION_CHARS_MAX)
+}
+
+pub fn metadata() -> Object {
+    let description = format!(
+        "Your own texts, by name. They are stored and returned, and never sent to the receiver. A string sets an entry, \
+         null removes it, and entries that are not listed stay. To remove all, set the field itself to null. All entries \
+         together can have {METADATA_BYTES_MAX} bytes, as JSON without spaces. Metadata needs storage format 8."
+    );
+    let text = ObjectBuilder::new().schema_type(or_null(Type::String)).build();
+    ObjectBuilder::new()
+        .schema_type(or_null(Type::Object))
+        .description(Some(description))
+        .additional_properties(Some(AdditionalProperties::from(Schema::from(text))))
+        .examples([json!({"team": "billing"})])
+        .build()
 }
 
 pub fn workspace_name() -> Object {

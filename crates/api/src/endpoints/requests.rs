@@ -1,7 +1,7 @@
 //! The bodies that create and update an endpoint, derived from one list of its settings.
 //!
 //! [`Create`] is a [`Patch`] of the defaults. The two differ only in the fields that are written out in the macro: those
-//! that a new endpoint requires, and the maps, whose entries only a patch can remove.
+//! that a new endpoint requires, and `conditions` and `headers`, whose entries only a patch can remove.
 //!
 //! Rejected: one struct for both, or a shared part with `serde(flatten)`. The first would accept more than the contract
 //! allows, and the second loses the paths in errors and the check for unknown fields.
@@ -55,6 +55,8 @@ macro_rules! with_endpoint_settings {
             format: Option<BodyFormat>,
             #[schema(schema_with = schemas::message_locale)]
             locale: Option<String>,
+            #[schema(schema_with = schemas::metadata)]
+            metadata: Option<BTreeMap<String, Option<String>>>,
             $($further_fields)*
         }
     };

@@ -9,8 +9,8 @@ use recadero_core::settings::policy::OnExhausted;
 use recadero_core::settings::subscription::wildcard_prefix;
 use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::format::{
-    FORMAT_BATCHES, FORMAT_CHAT, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_TIMEOUTS, FORMAT_WILDCARD_CONDITIONS,
-    FORMAT_WILDCARDS,
+    FORMAT_BATCHES, FORMAT_CHAT, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_METADATA, FORMAT_TIMEOUTS,
+    FORMAT_WILDCARD_CONDITIONS, FORMAT_WILDCARDS,
 };
 use recadero_core::store::records::Config;
 use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
@@ -68,7 +68,7 @@ impl Settings {
         #[rustfmt::skip]
         let Patch {
             url, events, conditions, description, lanes, headers, auth, client_certificate, ed25519, rate, batch, recover,
-            on_exhausted, success, timeout_seconds, format, locale, ed25519_key,
+            on_exhausted, success, timeout_seconds, format, locale, metadata, ed25519_key,
             // The import sets these.
             external_id: _, secret: _, previous_secret: _, previous_secret_until: _, older_secrets: _,
         } = patch;
@@ -143,6 +143,11 @@ impl Settings {
             if let Some(rule) = success {
                 config.success = errors.check(check_success(service, *rule, config.success));
             }
+            match metadata {
+                None => {}
+                Some(None) => config.metadata.clear(),
+                Some(Some(change)) => config.metadata = errors.check(fields::merge_metadata(&config.metadata, change)),
+            }
             errors.check(receiver_auth::check_headers(config));
             errors.check(client_certificate::change(config, client_certificate.clone(), now_ms));
         }
@@ -154,7 +159,7 @@ impl Settings {
         #[rustfmt::skip]
         let Config {
             url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate, recover, batch,
-            on_exhausted, success, timeout_seconds, format, locale, external_id, secrets,
+            on_exhausted, success, timeout_seconds, format, locale, metadata, external_id, secrets,
             // No patch sets these.
             version: _, past_urls: _, starts_disabled: _, has_restored_id: _, chat_until_version: _,
             unverified: _, contact_key: _, created_ms: _, updated_ms: _,
@@ -196,6 +201,7 @@ impl Settings {
             Setting::new("timeout_seconds", timeout_seconds).needs(FORMAT_TIMEOUTS, has_timeout, "an own timeout"),
             Setting::new("format", format).needs(FORMAT_CHAT, format.is_chat(), format.as_str()),
             Setting::new("locale", locale).needs(FORMAT_CHAT, locale.is_some(), "a language of messages"),
+            Setting::new("metadata", metadata).needs(FORMAT_METADATA, !metadata.is_empty(), "this setting"),
             Setting::new("external_id", external_id).needs(FORMAT_IMPORTS, external_id.is_some(), "an external id"),
             // Its value is not compared, because a rotation has an action of its own in the audit log.
             Setting::new("secret", &()).needs(

@@ -1,5 +1,7 @@
 //! The JSON representation of an endpoint.
 
+use std::collections::BTreeMap;
+
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::rfc3339;
 use recadero_core::events::event_types::EventTypes;
@@ -54,6 +56,9 @@ pub struct EndpointView {
     conditions: Conditions,
     /// A description for display.
     description: String,
+    /// Your own texts, by name. They are never sent to the receiver.
+    #[schema(required = false)]
+    metadata: BTreeMap<String, String>,
     /// The number of lanes: how many events can be delivered at the same time. With more than one lane, events are only
     /// in order for each contact.
     lanes: u16,
@@ -207,7 +212,7 @@ impl EndpointView {
         #[rustfmt::skip]
         let Config {
             external_id, url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate,
-            batch, recover, on_exhausted, success, timeout_seconds, format, locale, created_ms, updated_ms,
+            batch, recover, on_exhausted, success, timeout_seconds, format, locale, metadata, created_ms, updated_ms,
             // These are secret or internal.
             version: _, past_urls: _, secrets: _, starts_disabled: _, has_restored_id: _, chat_until_version: _,
             unverified: _, contact_key: _,
@@ -223,6 +228,7 @@ impl EndpointView {
             events,
             conditions,
             description,
+            metadata,
             lanes,
             headers: headers.into_iter().map(|(name, _)| name).collect(),
             auth: auth.map(AuthView::from),

@@ -23,6 +23,10 @@ pub const NAME_CHARS_MAX: usize = 200;
 /// The longest description of an endpoint, in characters.
 pub const DESCRIPTION_CHARS_MAX: usize = 500;
 
+/// The maximum size of an endpoint's metadata, as JSON without spaces. Svix's server has the same limit and no other, so
+/// all of its metadata can be imported.
+pub const METADATA_BYTES_MAX: usize = 4_096;
+
 /// The maximum number of e-mail addresses that get a workspace's notices.
 pub const NOTIFY_MAX: usize = 20;
 
@@ -278,6 +282,28 @@ pub fn merge_headers(
             .with_reason(ProblemReason::InvalidHeader(HeaderProblem::TooMany)));
     }
     headers(merged)
+}
+
+/// Merges a change into the metadata of an endpoint. A text sets an entry, and null removes it.
+pub fn merge_metadata(
+    current: &BTreeMap<String, String>,
+    change: &BTreeMap<String, Option<String>>,
+) -> Result<BTreeMap<String, String>, Problem> {
+    let mut merged = current.clone();
+    for (name, text) in change {
+        match text {
+            Some(text) => merged.insert(name.clone(), text.clone()),
+            None => merged.remove(name),
+        };
+    }
+    let bytes = serde_json::to_string(&merged).expect("texts are JSON").len();
+    if bytes > METADATA_BYTES_MAX {
+        let sentence = format!(
+            "would have {bytes} bytes as JSON; the maximum is {METADATA_BYTES_MAX}, so shorten or remove entries"
+        );
+        return Err(invalid("metadata", sentence));
+    }
+    Ok(merged)
 }
 
 fn without_duplicates(list: Vec<String>) -> Vec<String> {

@@ -90,3 +90,7 @@ pub const FORMAT_REPLAYS_WITHOUT_DISCARDED: u64 = 8;
 /// The first format with endpoints that get chat messages. A release of format 7 would send them the JSON of events.
 #[doc(hidden)]
 pub const FORMAT_CHAT: u64 = 8;
+
+/// The first format with metadata of endpoints. A release of format 7 would leave it out of responses, and so of exports.
+#[doc(hidden)]
+pub const FORMAT_METADATA: u64 = 8;

@@ -5,6 +5,7 @@ mod chat;
 mod testing;
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -98,6 +99,10 @@ pub struct Config {
     pub conditions: Conditions,
     /// A note by the owner.
     pub description: String,
+    /// Texts by name, which only the API's clients use.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub metadata: BTreeMap<String, String>,
     /// The number of lanes, from 1 to 64.
     pub lanes: u16,
     /// Names and values of the custom headers. The values are secrets.
@@ -185,6 +190,7 @@ impl Config {
             events,
             conditions: Conditions::default(),
             description: String::new(),
+            metadata: BTreeMap::new(),
             lanes: 1,
             headers: Vec::new(),
             auth: None,

@@ -80,7 +80,7 @@ async fn an_export_with_secrets_applies_to_another_installation_without_loss() {
         "conditions": {"message.sent": {"channel": {"source": ["sms"]}}}, "rate": {"events": 5}, "on_exhausted": "hold",
         "headers": {"x-key": "007"}, "auth": {"type": "basic", "username": "u", "password": "pa55word"}, "ed25519": true,
         "client_certificate": certificate, "success": [200, 302], "external_id": "1e3", "secret": " null\n",
-        "timeout_seconds": 3,
+        "timeout_seconds": 3, "metadata": {"<<": "null", "": "", "1e3": " a: #b\n\0"},
     });
     let rotated = old.connect_with("acme", everything).await;
     let mut secrets = vec!["pa55word".to_owned(), "cl1ent".to_owned(), "PRIVATE KEY".to_owned(), "whsk_".to_owned()];

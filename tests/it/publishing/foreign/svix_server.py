@@ -17,7 +17,7 @@ from svix import models
 COUNT, RECEIVER = int(sys.argv[1]), sys.argv[2]
 TIMES = {"created_at": "2026-01-31T08:00:00Z", "updated_at": "2026-01-31T08:00:00Z", "metadata": {}}
 ENDPOINTS = {
-    0: {"event_types": ["order.paid"], "throttle_rate": 7, "description": "Año\n🦀"},
+    0: {"event_types": ["order.paid"], "throttle_rate": 7, "description": "Año\n🦀", "metadata": {"crm": "007\n"}},
     2: {"channels": ["blue", "green"]},
     4: {"disabled": True},
 }

@@ -698,6 +698,7 @@ impl Generator {
                 BodyFormat::Json
             },
             locale: None,
+            metadata: (0..version % 3).map(|entry| (entry.to_string(), format!("ñ\0\"{version}"))).collect(),
             chat_until_version: None,
             contact_key: 0,
             created_ms: now_ms,

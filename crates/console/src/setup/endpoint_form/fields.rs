@@ -170,6 +170,7 @@ impl Fields {
             timeout_seconds: Some(self.parse_timeout().map(Integer)),
             success: self.success.is_some().then(|| errors.check(self.parse_success())),
             // The form does not set these.
+            metadata: None,
             external_id: None,
             secret: None,
             previous_secret: None,
