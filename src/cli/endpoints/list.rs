@@ -36,7 +36,7 @@ pub struct Options {
     /// Search all workspaces for an endpoint's id, or for part of its URL
     #[arg(long, value_name = "TEXT", conflicts_with = "workspace")]
     query: Option<String>,
-    /// List up to 500 endpoints of all workspaces that fail, have the most waiting events, or the oldest one
+    /// List up to 500 endpoints across workspaces: failing ones, or those with the largest or oldest backlogs
     #[arg(long, value_name = "ORDER", conflicts_with = "workspace", value_parser = ["failing", "backlog", "oldest"])]
     sort: Option<String>,
     /// Print one line of JSON for each endpoint
