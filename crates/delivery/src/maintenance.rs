@@ -332,7 +332,8 @@ impl Maintenance {
                     self.due.adopt_last_pass(partition, &self.sweep);
                 }
                 if step.next.is_none() && !step.is_incomplete {
-                    self.sweep_rest.record_pass(partition, now);
+                    let is_empty = cursor.is_none() && step.visited == 0;
+                    self.sweep_rest.record_pass(partition, is_empty, now);
                 }
                 self.memory.record(partition, cursor.is_none(), &step).await?;
             }

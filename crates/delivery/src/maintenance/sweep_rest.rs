@@ -1,7 +1,11 @@
 //! Lets the sweep of a small installation rest while nothing changes.
 //!
-//! At its fixed rate, the sweep would pass through a few endpoints, or through empty partitions, in every round. While the counts
-//! of endpoints and of waiting events stay the same, the pause between two passes therefore doubles, up to [`REST_MAX`].
+//! At its fixed rate, the sweep would pass through a few endpoints, or through empty partitions, in every round. A partition
+//! therefore rests while the counts of endpoints and of waiting events stay the same:
+//!
+//! - The pause of an empty one doubles, up to [`REST_MAX`].
+//! - One with endpoints begins to rest after that time. Until then, the sweep applies age limits of a few seconds promptly, as
+//!   somebody who tries them expects.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -33,9 +37,11 @@ impl SweepRest {
     }
 
     /// Records that the sweep has reached the end of a partition.
-    pub fn record_pass(&mut self, partition: Partition, now: Duration) {
-        if let Some((_, since)) = &self.unchanged {
-            self.rests_until.insert(partition, now + now.saturating_sub(*since).min(REST_MAX));
+    pub fn record_pass(&mut self, partition: Partition, is_empty: bool, now: Duration) {
+        let Some((_, since)) = &self.unchanged else { return };
+        let unchanged_for = now.saturating_sub(*since);
+        if is_empty || unchanged_for >= REST_MAX {
+            self.rests_until.insert(partition, now + unchanged_for.min(REST_MAX));
         }
     }
 }
@@ -44,19 +50,29 @@ impl SweepRest {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_pause_doubles_up_to_a_minute_and_ends_with_a_change() {
+    /// The seconds at which a partition is swept, if the counts change after 200 seconds.
+    fn passes(is_empty: bool) -> Vec<u64> {
         let mut rest = SweepRest::default();
         let mut passes = Vec::new();
         for seconds in (0..=206).step_by(2) {
             let now = Duration::from_secs(seconds);
             if !rest.is_resting(Partition(0), now) {
-                rest.record_pass(Partition(0), now);
+                rest.record_pass(Partition(0), is_empty, now);
                 passes.push(seconds);
             }
             let counts = PartitionStats { backlog_events: u64::from(seconds >= 200), ..PartitionStats::default() };
             rest.record_counts(&counts, now);
         }
-        assert_eq!(passes, [0, 2, 4, 8, 16, 32, 64, 124, 184, 202, 204]);
+        passes
+    }
+
+    #[test]
+    fn the_pause_doubles_up_to_a_minute_and_ends_with_a_change() {
+        assert_eq!(passes(true), [0, 2, 4, 8, 16, 32, 64, 124, 184, 202, 204]);
+    }
+
+    #[test]
+    fn a_partition_with_endpoints_rests_only_after_a_minute() {
+        assert_eq!(passes(false), Vec::from_iter((0..=60).step_by(2).chain([120, 180, 202, 204, 206])));
     }
 }
