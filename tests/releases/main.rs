@@ -102,3 +102,14 @@ mod f388de5;
 #[allow(warnings, clippy::all, reason = "generated, and never called")]
 #[path = "564004c/library.rs"]
 mod release_564004c;
+
+/// These types have locks, and programs may use them in `catch_unwind`. The recorded files leave out these traits.
+const _: () = {
+    const fn is_unwind_safe<T: std::panic::UnwindSafe + std::panic::RefUnwindSafe>() {}
+    is_unwind_safe::<recadero::api::WorkspaceTokens>();
+    is_unwind_safe::<recadero::consume::local::LocalBroker>();
+    is_unwind_safe::<recadero::deliver::members::Members>();
+    is_unwind_safe::<recadero::dns::system::SystemLookup>();
+    is_unwind_safe::<recadero::observe::health::Health>();
+    is_unwind_safe::<recadero::observe::log::LogSink>();
+};

@@ -31,6 +31,9 @@ pub struct Members {
     poll_refusal: RwLock<Option<String>>,
 }
 
+// The library promises unwind safety, which a lock of `parking_lot` does not imply.
+impl std::panic::RefUnwindSafe for Members {}
+
 impl Members {
     /// `own_name` is this process's name among the deliverers, or `None` if it does not deliver.
     pub fn new(own_name: Option<String>, partitions: u16) -> Arc<Self> {

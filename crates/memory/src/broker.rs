@@ -28,6 +28,10 @@ pub(crate) const KEPT_MAX: usize = 1000;
 #[derive(Clone)]
 pub struct LocalBroker(Arc<Shared>);
 
+// The library promises unwind safety, which a lock of `parking_lot` does not imply.
+impl std::panic::RefUnwindSafe for LocalBroker {}
+impl std::panic::UnwindSafe for LocalBroker {}
+
 struct Shared {
     exchange: String,
     state: Mutex<State>,

@@ -28,6 +28,9 @@ pub struct Health {
     state: Mutex<HealthState>,
 }
 
+// The library promises unwind safety, which a lock of `parking_lot` does not imply.
+impl std::panic::RefUnwindSafe for Health {}
+
 /// A server, and the roles of this process that need it.
 struct Dependency {
     name: &'static str,

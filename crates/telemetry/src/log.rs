@@ -109,6 +109,9 @@ pub struct LogSink {
     archive_failures: LineLimiter<&'static str>,
 }
 
+// The library promises unwind safety, which a lock of `parking_lot` does not imply.
+impl std::panic::RefUnwindSafe for LogSink {}
+
 /// The causes that were logged since a server was last available.
 #[derive(Default, Debug)]
 struct LoggedCauses(Mutex<BTreeSet<String>>);

@@ -46,6 +46,10 @@ pub struct WorkspaceTokens {
     pub generations: Arc<TokenGenerations>,
 }
 
+// The library promises unwind safety, which a lock of `parking_lot` does not imply.
+impl std::panic::RefUnwindSafe for WorkspaceTokens {}
+impl std::panic::UnwindSafe for WorkspaceTokens {}
+
 impl WorkspaceTokens {
     /// Uses these keys. Without keys, there are no workspace tokens.
     pub fn new(keys: &[Sensitive]) -> Self {
