@@ -4,8 +4,8 @@
 //! therefore rests while the counts of endpoints and of waiting events stay the same:
 //!
 //! - The pause of an empty one doubles, up to [`REST_MAX`].
-//! - One with endpoints begins to rest after that time. Until then, the sweep applies age limits of a few seconds promptly, as
-//!   somebody who tries them expects.
+//! - One with endpoints rests only once the counts have been the same for that long. Until then, the sweep applies age limits of a
+//!   few seconds promptly, as somebody who tries them expects.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -106,7 +106,7 @@ async fn a_borrower_at_the_ceiling_costs_little_and_its_neighbour_keeps_its_hist
         published = singles.end;
         tokio::join!(cost_of(&without_loan, singles.clone(), ms(200)), cost_of(&servers, singles, ms(200)))
     };
-    // Most commands come from the sweep, in a burst every two seconds. It rests until events arrive, so the first ones do not count.
+    // Most commands come from the sweep, in a burst every two seconds. It may be resting, so the first events do not count.
     costs(25).await;
     let mut rounds = Vec::new();
     for _ in 0..sized(1, 5) {
