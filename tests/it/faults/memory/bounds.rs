@@ -85,7 +85,9 @@ async fn lending_installation() -> (Servers, Process, String) {
         create(&process, tenant, &receiver, json!({})).await;
     }
     publish(&servers.publisher, 1..2, 0..350, 500).await;
-    receiver.wait_for(350, TIMEOUT).await;
+    // The receiver ends with this function, so its last response must have arrived.
+    until_routed(&process, 350).await;
+    until("all events are delivered", TIMEOUT, async || backlog(&process, 1).await == 0).await;
     (servers, process, neighbour)
 }
 
