@@ -85,6 +85,7 @@ impl Reader<'_> {
         let mut archived = Missing::default();
         match timeout(REACH_TIME_MAX, archive.last_hole(self.workspace)).await {
             Ok(Ok(hole)) => extent = extent.with_gap(hole),
+            // Not `Unreadable`, which would count against the store's log too.
             _ => archived.add(0..extent.until_ms, Cause::NotKept),
         }
         let created_ms = start_of_log_ms(endpoint);
