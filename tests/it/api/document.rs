@@ -112,8 +112,13 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
     tests.retain(|test| {
         !["cidr", "numeric", "wildcard", "anything-but"].iter().any(|name| test["required"][0] == *name)
     });
-    fs::write(directory.path().join("openapi.json"), document.to_string()).unwrap();
-    let fuzz = async |config: &str, more: &[&str]| {
+    // Batches and chat formats exclude each other, also across requests. So each run leaves one of the two out.
+    let fuzz = async |config: &str, without: &str, more: &[&str]| {
+        let mut document = document.clone();
+        for request in ["NewEndpoint", "EndpointChange"] {
+            document["components"]["schemas"][request]["properties"].as_object_mut().unwrap().remove(without).unwrap();
+        }
+        fs::write(directory.path().join("openapi.json"), document.to_string()).unwrap();
         fs::write(directory.path().join("schemathesis.toml"), format!("{config}{FUZZER_EXCEPTIONS}")).unwrap();
         let common = ["run", "openapi.json", "--url", &api, "-H", &header, "--checks", "all"];
         let examples = env::var("RECADERO_FUZZ_EXAMPLES").unwrap_or_else(|_| "20".to_owned());
@@ -124,12 +129,13 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
     };
     // First all operations with random ids. Then those of an existing endpoint, except operations that delete it or
     // change its plan.
-    fuzz("", &[]).await;
+    fuzz("", "batch", &[]).await;
     let known = format!(
         "[parameters]\n\"path.workspace\" = \"fuzz\"\n\"path.endpoint\" = \"{}\"\n\"path.event\" = \"fuzzed\"\n",
         endpoint.id
     );
-    fuzz(&known, &["--exclude-operation-id-regex", "^(set|delete)_", "--phases", "coverage,fuzzing"]).await;
+    let more = ["--exclude-operation-id-regex", "^(set|delete)_", "--phases", "coverage,fuzzing"];
+    fuzz(&known, "format", &more).await;
     let log = service.process.log();
     assert!(!log.contains("panicked"), "{log}");
     for secret in [ADMIN_TOKEN, "rwt_", "whsec_"] {
