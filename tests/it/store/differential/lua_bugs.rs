@@ -119,7 +119,7 @@ const BUGS: &[Bug] = &[
     // counts of conditions
     (104, "excluded = (excluded or 0) + args", "excluded = args"),
     // the fast path of deliveries
-    (61, "= attempt == delivered and pool", "= pool"),
+    (801, "= attempt == delivered and pool", "= pool"),
     (61, "elseif wants_next == 0 then", "elseif false then"),
     (61, "is_restricted == 0 and generations == 1", "is_restricted == 0"),
     (61, "delivered and pool == HEALTHY", "delivered"),
@@ -129,7 +129,7 @@ const BUGS: &[Bug] = &[
     (61, "if not is_ready or is_enabled == 0 or is_restricted == 1 then", "if not is_ready or is_enabled == 0 then"),
     (9, "if not entitled[KEYS[workspace_at]] then return nil end", ""),
     (61, "decimal(-partition.deliveries)", "0"),
-    (61, "local name = bodies .. body_id", "local name = bodies"),
+    (801, "local name = bodies .. body_id", "local name = bodies"),
     // failures and the error quota
     (104, "if count > policy.quota_limit then return true end", "if count >= policy.quota_limit then return true end"),
     (61, "'-inf', now - policy.quota_window_ms)", "'-inf', now - 2 * policy.quota_window_ms)"),

@@ -42,6 +42,7 @@ impl Profile {
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
             780..790 => Self::Chat,
+            800..810 => Self::Healthy,
             850..860 => Self::LongBacklogs,
             860..900 => Self::Borrowing,
             900..1_000 => Self::Postponements,
