@@ -15,7 +15,7 @@ use super::long_outage::peak_mib;
 use super::{MIB, call, publish};
 use crate::faults::failover::{start_replica, until_in_sync};
 use crate::faults::figures::{format_duration, report};
-use crate::faults::installation::{backlog, key, metric};
+use crate::faults::installation::{backlog, key, metric, until_idle};
 use crate::faults::upstream::incompressible;
 use crate::faults::{TIMEOUT, ms, sized};
 use crate::operations::formats::store_options;
@@ -87,7 +87,7 @@ async fn lending_installation() -> (Servers, Process, String) {
     publish(&servers.publisher, 1..2, 0..350, 500).await;
     // The receiver ends with this function, so its last response must have arrived.
     until_routed(&process, 350).await;
-    until("all events are delivered", TIMEOUT, async || backlog(&process, 1).await == 0).await;
+    until_idle(&process, 2).await;
     (servers, process, neighbour)
 }
 
