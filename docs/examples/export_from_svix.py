@@ -187,7 +187,7 @@ def main() -> None:
     try:
         # Only its owner can read this file, and an export that fails leaves the previous one.
         with tempfile.TemporaryDirectory(dir=options.file.parent) as directory:
-            text = json.dumps({"workspaces": Export(svix, options).run()}, indent=1, ensure_ascii=False)
+            text = json.dumps({"workspaces": Export(svix, options).run()}, indent=1)
             partial = Path(directory, "export")
             partial.touch(mode=0o600)
             partial.write_text(text + "\n", encoding="utf-8")

@@ -166,7 +166,7 @@ async fn five_thousand_applications_move_from_svix() {
         let it = first(workspace).await;
         assert_eq!(json!([it["status"], it["events"], it["rate"]["events"], it["description"]]), expected);
     }
-    assert_eq!(first("shop-0").await["metadata"], json!({"crm": "007\n"}));
+    assert_eq!(first("shop-0").await["metadata"], json!({"crm": "007\n", "owner": "O\u{92}Neill"}));
     for team in ["red", "green"] {
         let body = json!({"team": {"name": team}}).to_string();
         service.publisher.event("order.paid", "shop-2", team, body.as_bytes()).await;

@@ -16,8 +16,10 @@ from svix import models
 
 COUNT, RECEIVER = int(sys.argv[1]), sys.argv[2]
 TIMES = {"created_at": "2026-01-31T08:00:00Z", "updated_at": "2026-01-31T08:00:00Z", "metadata": {}}
+# U+0092 is an apostrophe of Windows that was decoded as Latin-1. YAML allows it only as an escape.
+METADATA = {"crm": "007\n", "owner": "O\x92Neill"}
 ENDPOINTS = {
-    0: {"event_types": ["order.paid"], "throttle_rate": 7, "description": "Año\n🦀", "metadata": {"crm": "007\n"}},
+    0: {"event_types": ["order.paid"], "throttle_rate": 7, "description": "Año\n🦀", "metadata": METADATA},
     2: {"channels": ["blue", "green"]},
     4: {"disabled": True},
 }
