@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use recadero_api::console::console_session::Session;
+use recadero_core::names;
 
 pub const COOKIE: &str = "recadero_flash";
 
@@ -17,26 +18,16 @@ const CHARS_MAX: usize = 300;
 /// The length of a MAC: 32 bytes in Base64.
 const MAC_CHARS: usize = 43;
 
-/// What came of a form.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Severity {
-    Success,
-    /// It was done, but the user should know or do something else.
-    Warning,
-    Failure,
-}
-
-impl Severity {
-    const ALL: [Self; 3] = [Self::Success, Self::Warning, Self::Failure];
-
-    /// The class of the message on the page.
-    pub fn class(self) -> &'static str {
-        match self {
-            Self::Success => "good",
-            Self::Warning => "warn",
-            Self::Failure => "bad",
-        }
+names! {
+    /// What came of a form. Its name is the class of the message on the page.
+    #[derive(Clone, Copy, PartialEq, Eq)]
+    pub enum Severity {
+        Success = "good",
+        /// It was done, but the user should know or do something else.
+        Warning = "warn",
+        Failure = "bad",
     }
+    with parse;
 }
 
 #[derive(Clone)]
@@ -60,7 +51,7 @@ impl Flash {
 
     pub fn to_cookie(&self, session: &Session) -> String {
         let text: String = self.text.chars().take(CHARS_MAX).collect();
-        let content = format!("{} {text}", self.severity.class());
+        let content = format!("{} {text}", self.severity.as_str());
         format!("{}{content}", session.mac(content.as_bytes()))
     }
 
@@ -68,7 +59,7 @@ impl Flash {
     pub fn from_cookie(session: &Session, value: &str) -> Option<Self> {
         let (mac, content) = value.split_at_checked(MAC_CHARS)?;
         let (class, text) = content.split_once(' ')?;
-        let severity = Severity::ALL.into_iter().find(|severity| severity.class() == class)?;
+        let severity = Severity::parse(class)?;
         session.verify_mac(content.as_bytes(), mac).then(|| Self { severity, text: text.to_owned() })
     }
 }
