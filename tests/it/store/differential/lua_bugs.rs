@@ -107,7 +107,7 @@ const BUGS: &[Bug] = &[
     (61, "lane.due_ms <= request.takeover_until_ms or", "true or"),
     (61, "retry_cycle = previous.retry_cycle + 1", "retry_cycle = previous.retry_cycle"),
     (61, "elseif lane.enable_epoch == endpoint.enable_epoch then", "elseif true then"),
-    (7, "if event.resent == 1 then return true end", ""),
+    (61, "if event.resent == 1 then return true end", ""),
     // commit
     (61, "lane.waiting_bytes - body_bytes", "lane.waiting_bytes"),
     (61, "lane.pool == previous_pool and", ""),
@@ -127,7 +127,7 @@ const BUGS: &[Bug] = &[
     (61, "hour = with_attempts(key, hour, duration_bucket, 1)", ""),
     (61, "if not is_ready or is_enabled == 0 or", "if not is_ready or"),
     (61, "if not is_ready or is_enabled == 0 or is_restricted == 1 then", "if not is_ready or is_enabled == 0 then"),
-    (9, "if not entitled[KEYS[workspace_at]] then return nil end", ""),
+    (801, "if not entitled[KEYS[workspace_at]] then return nil end", ""),
     (61, "decimal(-partition.deliveries)", "0"),
     (801, "local name = bodies .. body_id", "local name = bodies"),
     // failures and the error quota
@@ -167,7 +167,7 @@ const BUGS: &[Bug] = &[
     (61, "health.taken_until_us - Health.token_interval_us(health)", "health.taken_until_us"),
     (61, "health.start_pace * 2, 0", "health.start_pace * 3, 0"),
     (61, "if health.start_pace > 1 then", "health.start_pace = math.max(health.start_pace, 2) do"),
-    (61, "now + wait_ms <= disabled_ms + RECOVERY_MS_MAX", "true"),
+    (14, "now + wait_ms <= disabled_ms + RECOVERY_MS_MAX", "true"),
     (61, "health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')", "health.can_recover == 1"),
     (61, "if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then", "if policy.gentle_enable == 1 then"),
     (104, "if lane.state == WAITING_WITH_TOKEN and Generations.is_oldest(lane) then make_ready(lane) end", ""),
@@ -186,16 +186,16 @@ const BUGS: &[Bug] = &[
     (61, "number > 1 or lane.is_tried == REPEATED", "number > 1"),
     // retrying and skipping
     (104, "if has_failed then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
-    (104, "if not waits and not is_in_pause then", "if not waits then"),
+    (14, "if not waits and not is_in_pause then", "if not waits then"),
     (104, "if not has_failed then return false end", ""),
     (61, "if args.changes_url then end_pause(endpoint) end", ""),
-    (23, "if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
+    (4, "if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
     (
         104,
         "lane.waiting_events == 0 or is_leased(lane) then return false end",
         "lane.waiting_events == 0 then return false end",
     ),
-    (104, "Outbox.count_drops(lane.endpoint, 'discarded', 1)", ""),
+    (9, "Outbox.count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
     (61, "Outbox.may_have_notice_url(endpoint.workspace, channel))", "true)"),
     // dropped events and kept payloads
@@ -216,7 +216,7 @@ const BUGS: &[Bug] = &[
     (61, "if keep and not is_erased(event) then", "if keep then"),
     (104, "lane.state = LEASED_BEFORE_ERASURE", ""),
     (104, "request.row, request.body_bytes = without_contact(request.row), 0", ""),
-    (24, "and lane.state == WAITING and lane.due_ms > now then make_ready(lane) end", "and false then end"),
+    (61, "and lane.state == WAITING and lane.due_ms > now then make_ready(lane) end", "and false then end"),
     (1, "if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
     // maintenance
     (104, "if endpoint.workspace.deletes_payloads then", "if false then"),
@@ -225,7 +225,7 @@ const BUGS: &[Bug] = &[
     (61, "if expires_ms > now then", "if true then"),
     (61, "if Retention.has_recent_row(endpoint, event.seq) then break end", ""),
     (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
-    (10, "OldRows.keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
+    (200, "OldRows.keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     (61, "make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
     (61, "seq > after and not is_failure(elements[i])", "seq > after"),
     (61, "if age >= policy.log_payloads then return nil end", ""),
@@ -305,8 +305,8 @@ const BORROWING_BUGS: &[Bug] = &[
     (860, "and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)", ""),
     (860, "args.only_borrowed or is_inactive(endpoint)", "is_inactive(endpoint)"),
     (860, "elseif args.only_summaries then", "elseif false then"),
-    (870, "call('HDEL', borrowers, path)", ""),
-    (873, "call('HDEL', endpoint.key, 'borrows')\n  call('HDEL', borrowers", "call('HDEL', borrowers"),
+    (862, "call('HDEL', borrowers, path)", ""),
+    (877, "call('HDEL', endpoint.key, 'borrows')\n  call('HDEL', borrowers", "call('HDEL', borrowers"),
     (860, "if sum_backlog(endpoint.lanes) < events then", "if false then"),
     (861, "or bytes > BORROW_FACTOR * policy.backlog_bytes", ""),
 ];
@@ -321,7 +321,7 @@ const POSTPONEMENT_BUGS: &[Bug] = &[
 /// Bugs that only an archive shows.
 const JOURNAL_BUGS: &[Bug] = &[
     (400, "is_first_part and not workspace.deletes_payloads and body", "is_first_part and body"),
-    (407, "records[3] or 0", "0"),
+    (410, "records[3] or 0", "0"),
     (400, " and args.position > position then", " then"),
     (400, "erased_ms = math.max(erased_ms, stored.until_ms)", ""),
     (400, "if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end", ""),
@@ -366,10 +366,10 @@ const VISIT_BUGS: &[Bug] = &[
     ),
     (74, "if state == HELD or is_stuck(lane) then request_visit(lane.endpoint) end", ""),
     (70, "ipairs(call('ZRANDMEMBER', due_healthy, SAMPLED_LANES))", "ipairs({})"),
-    (77, "if first then plan(endpoint, math.max(", "if false then plan(endpoint, math.max("),
+    (76, "if first then plan(endpoint, math.max(", "if false then plan(endpoint, math.max("),
     (76, "if first_ms then plan(", "if false then plan("),
-    (76, "plan(endpoint, expiry.warn_at_ms)", ""),
-    (79, "if previous_plan ~= args.plan or args.retention ~= previous_retention then", "if false then"),
+    (77, "plan(endpoint, expiry.warn_at_ms)", ""),
+    (88, "if previous_plan ~= args.plan or args.retention ~= previous_retention then", "if false then"),
 ];
 
 /// The number of times that the scripts contain a text.
