@@ -131,6 +131,25 @@ async fn with_policy(fixture: &StoreFixture, change: impl FnOnce(&mut Policy)) -
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_process_that_does_not_lend_respects_a_loan_until_it_ends() {
+    let mut policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), ..Policy::default() };
+    policy.limits.backlog_events = 2;
+    let lender = StoreFixture::open_with(&open_redis, policy).await;
+    lender.create_endpoint("ep_a", 1).await;
+    let other = with_policy(&lender, |policy| policy.backlog_borrow = false).await;
+
+    lender.publish(&["1", "2", "3"]).await;
+    other.publish(&["4"]).await;
+    assert_eq!(lender.deliver_all().await, ["1", "2", "3", "4"]);
+
+    // The loan ends when a measurement finds the backlog within the limits.
+    assert_eq!(lender.store.borrowers(&[partition_of("w")]).await.unwrap(), []);
+    other.publish(&["5", "6", "7"]).await;
+    assert_eq!(lender.deliver_all().await, ["6", "7"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn before_format_5_ids_are_also_in_the_sets_that_the_previous_release_uses() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
     let server = fixture.server();
