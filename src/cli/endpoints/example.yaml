@@ -24,9 +24,9 @@ workspaces:                       # workspaces that are not listed do not change
         rate: {events: 100, per_seconds: 60, burst: 10}
         batch: {max_events: 100, max_bytes: 98304}  # several events per request, in another body; {} means these limits
         recover: true                           # may be enabled again automatically; default: the operator's
-        on_exhausted: hold                      # or drop the event after its last attempt; default: the operator's
+        on_exhausted: hold                      # keep a failed event and disable, or drop; default: the operator's
         success: [200, 302]                     # what counts as delivered; or 200, or 2xx; default: the operator's
-        timeout_seconds: 3                      # the time limit of an attempt; default and maximum: the operator's
+        timeout_seconds: 3                      # per attempt, up to the operator's maximum; default: the operator's
         external_id: hook-4711                  # your own id; finds the endpoint before id and url do
         secret: 'the secret of the receiver'    # any text, in quotes; default: the current one, or a random one
         previous_secret: 'its secret before'    # also signs
