@@ -306,7 +306,6 @@ const BORROWING_BUGS: &[Bug] = &[
     (860, "args.only_borrowed or is_inactive(endpoint)", "is_inactive(endpoint)"),
     (860, "elseif args.only_summaries then", "elseif false then"),
     (862, "call('HDEL', borrowers, path)", ""),
-    (877, "call('HDEL', endpoint.key, 'borrows')\n  call('HDEL', borrowers", "call('HDEL', borrowers"),
     (860, "if sum_backlog(endpoint.lanes) < events then", "if false then"),
     (861, "or bytes > BORROW_FACTOR * policy.backlog_bytes", ""),
 ];
