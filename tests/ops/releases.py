@@ -73,7 +73,7 @@ def digest(data):
 class Broker:
     """A RabbitMQ with an empty virtual host for each installation."""
 
-    VIRTUAL_HOSTS = 16
+    VIRTUAL_HOSTS = 24
 
     def __enter__(self):
         self.port, self.hosts = free_port(), iter(range(self.VIRTUAL_HOSTS))
