@@ -19,6 +19,7 @@
 mod folders;
 mod rooms;
 mod stores;
+mod styles;
 
 use std::collections::HashSet;
 use std::fs;
