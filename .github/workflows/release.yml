@@ -9,7 +9,12 @@ permissions:
   contents: read
 
 jobs:
+  # All tiers, on the commit of the tag. Every other job waits for them.
+  test:
+    uses: ./.github/workflows/test.yml
+
   build:
+    needs: test
     runs-on: ubuntu-24.04
     # Binaries that are linked on the runner itself would need its newer glibc.
     container: rust:1-bookworm

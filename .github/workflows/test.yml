@@ -8,34 +8,59 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
 
+# A new commit of a pull request cancels the run of the previous one.
+concurrency:
+  group: test-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
+
+env:
+  # Its cases are not ours to distribute. Any other step that cannot run is a failure.
+  RECADERO_TEST_MAY_SKIP: cases of conditions
+
 jobs:
-  tests:
-    # The long tier runs at night and on request.
+  ci:
     runs-on: ubuntu-24.04
     container:
-      # tests/run installs Debian's packages.
-      image: rust:1-bookworm
+      # tests/run installs Debian's packages. The version is fixed, because each new Clippy has new lints.
+      image: rust:1.95.0-bookworm
       # Tests create namespaces and mount file systems in them, which Docker's defaults forbid.
       options: --privileged
-    timeout-minutes: 300
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/set-up
+        with:
+          cache: ci
+      - run: rustup component add clippy rustfmt
+      - run: .ci/run
+
+  long:
+    # At night, on request, and for a release.
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [long, ops, clients, servers, upgrades, egress, life, load, archive, bugs]
+    runs-on: ubuntu-24.04
+    container:
+      # The newest stable Rust, which also builds the binaries of a release.
+      image: rust:1-bookworm
+      options: --privileged
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v4
         with:
-          # The long tier builds an earlier release.
+          # The part `upgrades` builds earlier releases.
           fetch-depth: 0
-      # The checkout belongs to another user than that of the container.
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
-      - uses: taiki-e/install-action@nextest
-      - run: rustup component add clippy rustfmt
-      - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: .ci/run
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: tests/run --all
+      - uses: ./.github/actions/set-up
+        with:
+          cache: ${{ matrix.part }}
+      - run: tests/run --all --afresh ${{ matrix.part }}
 
   minimum-rust:
     runs-on: ubuntu-24.04
