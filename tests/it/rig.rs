@@ -43,7 +43,7 @@ mod wait;
 
 use std::time::Duration;
 
-pub use wait::{STARTUP_TIMEOUT, until};
+pub use wait::{STARTUP_TIMEOUT, until, while_progressing};
 
 /// The time limit for everything else that a test waits for. Most of it takes milliseconds, some of it several leases
 /// of 11 seconds.

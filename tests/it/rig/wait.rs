@@ -1,5 +1,6 @@
 //! Waits for a condition in real time.
 
+use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
 /// The time limit for a server to start or stop. RabbitMQ has taken more than a minute when several nodes started at
@@ -10,6 +11,9 @@ pub const STARTUP_TIMEOUT: Duration = Duration::from_secs(180);
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(20);
 
+/// The pause between two looks at the progress of long work.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+
 /// Polls `ready` until it returns true. Panics with `what` after `limit`.
 pub async fn until(what: &str, limit: Duration, mut ready: impl AsyncFnMut() -> bool) {
     let (start, mut pause) = (Instant::now(), PAUSE_MIN);
@@ -17,5 +21,58 @@ pub async fn until(what: &str, limit: Duration, mut ready: impl AsyncFnMut() -> 
         assert!(start.elapsed() < limit, "timed out after {limit:?}: {what}");
         tokio::time::sleep(pause).await;
         pause = PAUSE_MAX.min(2 * pause);
+    }
+}
+
+/// Awaits `work` for as long as `progress` keeps changing, however slow the machine is. Panics with `what` when it has not
+/// changed for `limit`.
+pub async fn while_progressing<T, P: PartialEq + Debug>(
+    what: &str,
+    limit: Duration,
+    mut progress: impl AsyncFnMut() -> P,
+    work: impl Future<Output = T>,
+) -> T {
+    let stalled = async {
+        let mut last = progress().await;
+        let mut changed_at = tokio::time::Instant::now();
+        while changed_at.elapsed() < limit {
+            tokio::time::sleep(PROGRESS_INTERVAL).await;
+            let current = progress().await;
+            if current != last {
+                last = current;
+                changed_at = tokio::time::Instant::now();
+            }
+        }
+        last
+    };
+    tokio::select! {
+        biased;
+        result = work => result,
+        last = stalled => panic!("no progress beyond {last:?} for {limit:?}: {what}"),
+    }
+}
+
+mod on_virtual_time {
+    use tokio::time::{Instant, sleep};
+
+    use super::while_progressing;
+    use crate::rig::TIMEOUT;
+
+    /// Work that takes ten times the limit, and makes progress twice within each limit, up to `steps_max`.
+    async fn await_slow_work(steps_max: u64) {
+        let start = Instant::now();
+        let steps = async || steps_max.min(2 * start.elapsed().as_secs() / TIMEOUT.as_secs());
+        while_progressing("slow work", TIMEOUT, steps, sleep(10 * TIMEOUT)).await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn work_that_progresses_may_outlast_the_limit() {
+        await_slow_work(u64::MAX).await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    #[should_panic(expected = "no progress beyond 5 for 60s: slow work")]
+    async fn work_that_stands_still_fails() {
+        await_slow_work(5).await;
     }
 }

@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::rig::recadero::ADMIN_TOKEN;
 use crate::rig::receiver::{Receiver, Response};
-use crate::rig::until;
+use crate::rig::{until, while_progressing};
 use crate::security::attack_fixture::{AttackFixture, attackers, create_token};
 use crate::service::TIMEOUT;
 
@@ -93,10 +93,13 @@ struct Attack {
 }
 
 impl Attack {
-    /// Waits until each connection has run the script or failed at least once.
+    /// Waits until each connection has run the script or failed at least once. The attackers have the lowest priority, so
+    /// this takes long on a busy machine.
     async fn until_all_started(&self) {
-        let all_started = async || self.attempts.load(Ordering::SeqCst) >= self.count;
-        until("every attacker has connected", TIMEOUT, all_started).await;
+        let what = "every attacker has connected";
+        let attempts = async || self.attempts.load(Ordering::SeqCst);
+        let all_started = until(what, Duration::MAX, async || attempts().await >= self.count);
+        while_progressing(what, TIMEOUT, &attempts, all_started).await;
     }
 }
 

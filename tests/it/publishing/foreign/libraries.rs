@@ -8,10 +8,11 @@ use std::time::Duration;
 use serde_json::{Map, Value, json};
 
 use super::{TYPES, paid_orders, start_with_guide};
-use crate::rig::STARTUP_TIMEOUT;
+use crate::faults::installation::metric;
 use crate::rig::guard::{self, Guarded};
 use crate::rig::recadero::{ADMIN_TOKEN, run_within};
 use crate::rig::receiver::{Receiver, Request};
+use crate::rig::{STARTUP_TIMEOUT, while_progressing};
 use crate::service::{Service, TIMEOUT};
 
 const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/publishing/foreign");
@@ -148,7 +149,10 @@ async fn five_thousand_applications_move_from_svix() {
 
     let api = service.process.http();
     let variables = [("RECADERO_API_URL", &*api), ("RECADERO_API_TOKEN", ADMIN_TOKEN)];
-    let (status, output) = run_within(Duration::from_secs(300), &["endpoints", "apply", "-f", &file], &variables).await;
+    let arguments = ["endpoints", "apply", "-f", &file];
+    let apply = run_within(Duration::MAX, &arguments, &variables);
+    let requests = async || metric(&service.process, "api_request_duration_seconds_count", "").await;
+    let (status, output) = while_progressing("the file is applied", STARTUP_TIMEOUT, requests, apply).await;
     assert!(
         status == 0 && output.contains(&format!("{} applied", 5000 + 2500 + 119)),
         "{}",
