@@ -36,6 +36,7 @@ use self::scripts::{
 };
 use crate::RedisStore;
 use crate::append::read_routing;
+use crate::audit::log_of;
 use crate::connection::reply::bytes;
 use crate::encoding::stored_config;
 use crate::encoding::unknown_fields::to_json_over;
@@ -46,6 +47,12 @@ use crate::scripts::arguments::{Digits, Key};
 
 #[async_trait]
 impl AdminStore for RedisStore {
+    async fn await_replicas(&self, workspace: Option<&WorkspaceId>) -> Result<()> {
+        self.connections.connector().wait_for_failover().await;
+        // Only the confirmation of a write shows a replica that hangs, or that has left a moment ago.
+        self.replicated([self.partition(&log_of(workspace))], async |_| Ok(())).await
+    }
+
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
         self.put_workspace_over(workspace, record, &|_| true).await.map(drop)
     }

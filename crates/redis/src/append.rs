@@ -29,6 +29,7 @@ use self::scripts::CountUnknownIds;
 use crate::RedisStore;
 use crate::connection::reply::{array, corrupt, optional_string};
 use crate::connection::{Connection, aof_repair, server_checks, store_error};
+use crate::durability::TRIAL_WRITE;
 use crate::durability::required::{Confirmation, RequiredDurability};
 use crate::maintenance::memory::{self, LimitCheck};
 use crate::schema::constants;
@@ -252,6 +253,20 @@ impl Appender for RedisAppender {
         self.close_on_error(self.store.timed(StoreOperation::Persist, persist).await).await?;
         self.store.identities.note_acknowledged(stamps);
         Ok(())
+    }
+
+    async fn try_write(&self) -> Result<()> {
+        self.check_limit(&[]).await?;
+        let connection = self.connection().await?;
+        // One partition stands for a single server. On a Cluster, the workspaces of a queue are on all primaries.
+        let count = if self.store.spans_partitions { 1 } else { self.store.partitions };
+        let write = async |partition: Partition| {
+            self.unconfirmed.lock().await.entry(partition).or_default();
+            let key = self.store.keys.of_partition(partition, "trial");
+            connection.clone().send(redis::cmd("EVAL").arg(TRIAL_WRITE).arg(1).arg(key)).await.map_err(store_error)
+        };
+        self.close_on_error(try_join_all((0..count).map(Partition).map(write)).await).await?;
+        self.persist().await
     }
 }
 

@@ -52,6 +52,6 @@ pub(super) fn parse_entry(json: &str) -> Option<AuditEntry> {
 }
 
 /// The log of entries that belong to no workspace has an empty name. No workspace has one.
-fn log_of(workspace: Option<&WorkspaceId>) -> WorkspaceId {
+pub(crate) fn log_of(workspace: Option<&WorkspaceId>) -> WorkspaceId {
     workspace.cloned().unwrap_or_else(|| WorkspaceId::trusted(""))
 }

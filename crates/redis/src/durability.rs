@@ -25,7 +25,8 @@ const TWO_SYNCS_MIN: Duration = Duration::from_millis(900);
 const SYNC_BEGUN_AFTER: Duration = Duration::from_millis(1_200);
 
 /// A write that leaves nothing behind, and that a full Redis accepts.
-const TRIAL_WRITE: &str = "#!lua flags=allow-oom\nredis.call('SET', KEYS[1], '')\nreturn redis.call('DEL', KEYS[1])";
+pub(super) const TRIAL_WRITE: &str =
+    "#!lua flags=allow-oom\nredis.call('SET', KEYS[1], '')\nreturn redis.call('DEL', KEYS[1])";
 
 /// What an event must have reached before it is acknowledged to RabbitMQ.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,6 +1,8 @@
 //! The source of events: ordered queues whose messages are acknowledged. The intake uses RabbitMQ only through these
 //! traits, so the same router runs on RabbitMQ, in the memory of one process, and on a simulated broker.
 
+use std::num::NonZeroU16;
+
 use async_trait::async_trait;
 
 use super::publisher::{BrokerError, OutgoingMessage};
@@ -20,6 +22,18 @@ pub trait Broker: Send + Sync {
 
     /// Subscribes to a queue. The subscription holds at most `prefetch` unacknowledged messages.
     async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError>;
+
+    /// Subscribes with a priority above that of [`Self::subscribe`]. The broker hands the queue to the subscription with the
+    /// highest priority, once the active one has no unacknowledged message. The default ignores the priority.
+    #[doc(hidden)]
+    async fn subscribe_with_priority(
+        &self,
+        queue: usize,
+        prefetch: u16,
+        _priority: NonZeroU16,
+    ) -> Result<Box<dyn Subscription>, BrokerError> {
+        self.subscribe(queue, prefetch).await
+    }
 
     /// Publishes messages to [`REJECTED`](crate::messaging::rejects::REJECTED) and waits until all are confirmed. After an error, any of them may have been
     /// published.

@@ -20,6 +20,13 @@ use crate::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 /// Changes workspaces and endpoints.
 #[async_trait]
 pub trait AdminStore: Send + Sync {
+    /// Waits until a change of this workspace, or else of the installation, would be confirmed without delay. It changes no
+    /// data, so after an error the caller can refuse the change without having made it. The default has no replicas to wait for.
+    #[doc(hidden)]
+    async fn await_replicas(&self, _workspace: Option<&WorkspaceId>) -> Result<()> {
+        Ok(())
+    }
+
     /// Sets the record of a workspace.
     ///
     /// - If its plan now includes webhooks, held lanes become ready again, in order. If it no longer does, lanes become

@@ -114,6 +114,12 @@ pub trait Appender: Send + Sync {
 
     /// Waits until everything appended by this `Appender` has reached the durability that the store was opened with.
     async fn persist(&self) -> Result<()>;
+
+    /// Tries whether this appender can store events: it makes a write that changes no data, and waits until that is durable.
+    #[doc(hidden)]
+    async fn try_write(&self) -> Result<()> {
+        self.persist().await
+    }
 }
 
 /// An event and its lanes.
