@@ -7,22 +7,19 @@
 //! Rejected: `basic.get`. A quorum queue treats each message fetched this way as a consumer of its own. If there are
 //! more than 32, it requeues them in no particular order.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
-use lapin::types::FieldTable;
-use lapin::{Acker, Channel, Consumer};
+use lapin::Acker;
+use lapin::options::BasicAckOptions;
 use recadero_core::message::Message;
 use recadero_core::publisher::BrokerError;
 use recadero_core::rejects::{LIST_MAX, REJECTED};
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::consumer_channel::ConsumerChannel;
 use crate::error::{AmqpError, with_timeout};
-use crate::inbox::Inbox;
 use crate::link::{Link, QueueSize};
 
 /// How long to wait for any part of the next message that the queue reported. RabbitMQ needs seconds to encode a header
@@ -45,10 +42,8 @@ static TURN: Mutex<()> = Mutex::const_new(());
 
 /// Messages from the head of the queue. Other clients do not receive them while the channel is open.
 pub(super) struct HeldMessages {
-    channel: Channel,
-    inbox: Arc<Inbox>,
-    /// `None` if the queue is empty.
-    consumer: Option<Consumer>,
+    /// It has no consumer if the queue is empty.
+    channel: ConsumerChannel,
     /// The number of messages in the queue at the start, minus those that were removed.
     available: usize,
     /// The number of messages that may still be read.
@@ -85,16 +80,13 @@ impl HeldMessages {
     }
 
     async fn consume(link: &Link, available: usize, body_bytes_max: usize) -> Result<Self, BrokerError> {
-        let (channel, inbox) = link.consumer_channel(body_bytes_max).await?;
-        let consume = async || {
+        let mut channel = link.consumer_channel(body_bytes_max).await?;
+        if available > 0 {
             let prefetch = u16::try_from(LIST_MAX).expect("LIST_MAX is a prefetch");
-            channel.basic_qos(prefetch, BasicQosOptions::default()).await?;
-            let (options, none) = (BasicConsumeOptions::default(), FieldTable::default());
-            Ok(channel.basic_consume(REJECTED.into(), "".into(), options, none).await?)
-        };
-        let consumer = if available > 0 { Some(with_timeout(consume()).await?) } else { None };
+            channel = channel.consume(REJECTED, prefetch, None).await?;
+        }
         let unread = available.min(LIST_MAX);
-        Ok(Self { channel, inbox, consumer, available, unread, next_wait_max: END_AFTER, last: None, _turn: None })
+        Ok(Self { channel, available, unread, next_wait_max: END_AFTER, last: None, _turn: None })
     }
 
     /// The number of messages in the queue at the start, minus those that were removed.
@@ -110,12 +102,14 @@ impl HeldMessages {
     /// Returns the next message, or `None` at the end or if no message arrives in time. The caller must drop earlier
     /// messages before they reach the connection's limit on memory.
     pub(super) async fn next(&mut self) -> Result<Option<Message>, BrokerError> {
-        let Some(consumer) = self.consumer.as_mut().filter(|_| self.unread > 0) else { return Ok(None) };
+        if self.is_read() {
+            return Ok(None);
+        }
         let next = loop {
-            let parts = self.inbox.parts.load(Ordering::Relaxed);
-            match timeout(self.next_wait_max, consumer.next()).await {
+            let parts = self.channel.inbox.parts.load(Ordering::Relaxed);
+            match timeout(self.next_wait_max, self.channel.next()).await {
                 Ok(next) => break next,
-                Err(_) if self.inbox.parts.load(Ordering::Relaxed) == parts => return Ok(None),
+                Err(_) if self.channel.inbox.parts.load(Ordering::Relaxed) == parts => return Ok(None),
                 Err(_) => {}
             }
         };
@@ -123,7 +117,7 @@ impl HeldMessages {
         let delivery = next.ok_or_else(closed)?.map_err(AmqpError::from)?;
         self.unread -= 1;
         self.last = Some(delivery.acker);
-        self.inbox.take(delivery.delivery_tag).map(Some)
+        self.channel.inbox.take(delivery.delivery_tag).map(Some)
     }
 
     /// Removes the last `count` messages that were read from the queue: one, or all that are left of them.
@@ -140,15 +134,12 @@ impl HeldMessages {
 
     /// Closes the channel, which requeues the remaining messages, and waits until they are back. Otherwise the next
     /// reader could see later messages before earlier ones.
-    ///
-    /// The consumer is dropped only after the channel is closed. Dropping it first would cancel it, and RabbitMQ would
-    /// deliver later messages to other consumers.
     pub(super) async fn release(self, link: &Link) {
-        // RabbitMQ's reply is behind the messages that nobody reads.
-        drop(self.inbox);
-        let _ = with_timeout(async { Ok(self.channel.close(200, "OK".into()).await?) }).await;
-        let Some(consumer) = self.consumer else { return };
-        drop(consumer);
+        let had_consumer = self.channel.has_consumer();
+        self.channel.close().await;
+        if !had_consumer {
+            return;
+        }
         if let Ok(None) = await_size(link, REQUEUE_WAIT_MAX, |size| size.ready >= self.available).await {
             sleep(REQUEUE_WAIT).await;
         }

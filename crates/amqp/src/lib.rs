@@ -5,7 +5,8 @@
 //! - `split_stream`, `frames`, `content_header`: read messages in front of lapin, whatever their bytes are
 //! - `inbox`: where messages wait for their consumers, within a limit on memory
 //! - `link`: a connection that is opened on demand and reopened after a loss
-//! - `subscription`: one consumer on its own channel
+//! - `consumer_channel`: a channel with one consumer, which never stays behind
+//! - `subscription`: a router's consumer and its acknowledgements
 //! - `publisher`: publishing with confirms
 //! - `topology`, `entity`, `keeper`: declare exchanges, queues and bindings, and restore lost ones
 //! - `sources`, `source_keeper`: bind the exchanges of other services, and keep them bound
@@ -23,6 +24,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod consumer_channel;
 mod content_header;
 mod entity;
 mod error;
@@ -48,6 +50,7 @@ mod transport;
 mod url;
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -141,6 +144,26 @@ impl AmqpBroker {
         self.monitor.close().await;
     }
 
+    async fn consume(
+        &self,
+        queue: usize,
+        prefetch: u16,
+        priority: Option<NonZeroU16>,
+    ) -> Result<Box<dyn Subscription>, BrokerError> {
+        let channel = self.link.consumer_channel(BODY_BYTES_MAX).await?;
+        channel.inbox.own_exchange.get_or_init(|| self.topology.exchange.clone());
+        self.ensure_topology().await?;
+        match channel.consume(&self.topology.queue(queue), prefetch, priority).await {
+            Ok(channel) => Ok(Box::new(AmqpSubscription::new(channel, self.link.address()))),
+            Err(error) => {
+                if error.refusal.is_some() {
+                    self.topology_missing.store(true, Ordering::Relaxed);
+                }
+                Err(self.link.add_address(error.into()))
+            }
+        }
+    }
+
     async fn queue_size(&self, queue: &str) -> Result<Option<QueueSize>, BrokerError> {
         if self.hidden_sizes.lock().get(queue).is_some_and(|refused_at| refused_at.elapsed() < SIZE_HIDDEN_FOR) {
             return Ok(None);
@@ -167,15 +190,16 @@ impl Broker for AmqpBroker {
     }
 
     async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
-        let queue = self.topology.queue(queue);
-        let (channel, inbox) = self.link.consumer_channel(BODY_BYTES_MAX).await?;
-        inbox.own_exchange.get_or_init(|| self.topology.exchange.clone());
-        self.ensure_topology().await?;
-        let subscription = AmqpSubscription::open((channel, inbox), &queue, prefetch, self.link.address()).await;
-        if matches!(subscription, Err(BrokerError::Refused(_))) {
-            self.topology_missing.store(true, Ordering::Relaxed);
-        }
-        Ok(Box::new(subscription.map_err(|error| self.link.add_address(error))?))
+        self.consume(queue, prefetch, None).await
+    }
+
+    async fn subscribe_with_priority(
+        &self,
+        queue: usize,
+        prefetch: u16,
+        priority: NonZeroU16,
+    ) -> Result<Box<dyn Subscription>, BrokerError> {
+        self.consume(queue, prefetch, Some(priority)).await
     }
 
     async fn reject(&self, rejected: Vec<OutgoingMessage>) -> Result<(), BrokerError> {

@@ -10,8 +10,9 @@ use recadero_core::publisher::BrokerError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use crate::consumer_channel::ConsumerChannel;
 use crate::error::{AmqpError, Refusal, with_timeout};
-use crate::inbox::{Inbox, Inboxes, MEMORY_BYTES_MAX};
+use crate::inbox::{Inboxes, MEMORY_BYTES_MAX};
 use crate::keeper::TopologyKeeper;
 use crate::{AmqpUrl, topology, transport};
 
@@ -121,11 +122,11 @@ impl Link {
     }
 
     /// Opens a channel for a consumer, with the inbox for its messages.
-    pub(super) async fn consumer_channel(&self, body_bytes_max: usize) -> Result<(Channel, Arc<Inbox>), BrokerError> {
+    pub(super) async fn consumer_channel(&self, body_bytes_max: usize) -> Result<ConsumerChannel, BrokerError> {
         let connected = self.connected().await?;
         let channel = self.channel_on(&connected).await?;
         let inbox = connected.inboxes.open(channel.id(), body_bytes_max);
-        Ok((channel, inbox))
+        Ok(ConsumerChannel::new(channel, inbox))
     }
 
     async fn channel_on(&self, connected: &Connected) -> Result<Channel, BrokerError> {

@@ -1,34 +1,24 @@
-//! One consumer on its own channel.
-//!
-//! A subscription ends by closing its channel, never by cancelling the consumer. A cancelled single active consumer
-//! keeps its unacknowledged messages, while RabbitMQ already delivers later ones to the next consumer. That breaks the
-//! order. lapin cancels a consumer that is dropped on an open channel, so the channel is closed first.
+//! A router's consumer, and the acknowledgements of its messages.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 
 use async_trait::async_trait;
+use futures_util::FutureExt;
 use futures_util::future::try_join_all;
-use futures_util::{FutureExt, StreamExt};
+use lapin::Acker;
 use lapin::message::Delivery;
-use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, BasicRejectOptions};
-use lapin::types::FieldTable;
-use lapin::{Acker, Channel, Consumer};
+use lapin::options::{BasicAckOptions, BasicRejectOptions};
 use recadero_core::broker::Subscription;
 use recadero_core::message::{Message, Tag};
 use recadero_core::publisher::BrokerError;
 
+use crate::consumer_channel::ConsumerChannel;
 use crate::error::{AmqpError, with_timeout};
-use crate::inbox::Inbox;
 
 pub(super) struct AmqpSubscription {
-    channel: Channel,
-    /// The contents of the deliveries.
-    inbox: Arc<Inbox>,
+    channel: ConsumerChannel,
     /// RabbitMQ's address, for error messages.
     address: String,
-    /// `None` once the consumer was moved to the task that closes the channel.
-    consumer: Option<Consumer>,
     /// Messages that arrived while `closed` was waiting. Bounded by the prefetch.
     buffered: VecDeque<Delivery>,
     /// Messages that were returned by `next` and are not acknowledged. Bounded by the prefetch.
@@ -61,36 +51,18 @@ impl Priorities {
 }
 
 impl AmqpSubscription {
-    pub(super) async fn open(
-        (channel, inbox): (Channel, Arc<Inbox>),
-        queue: &str,
-        prefetch: u16,
-        address: String,
-    ) -> Result<Self, BrokerError> {
-        let consumer = with_timeout(async {
-            channel.basic_qos(prefetch, BasicQosOptions::default()).await?;
-            let options = BasicConsumeOptions::default();
-            Ok(channel.basic_consume(queue.into(), "".into(), options, FieldTable::default()).await?)
-        })
-        .await?;
-        let (buffered, unacked) = (VecDeque::new(), VecDeque::new());
-        Ok(Self {
+    pub(super) fn new(channel: ConsumerChannel, address: String) -> Self {
+        Self {
             channel,
-            inbox,
             address,
-            consumer: Some(consumer),
-            buffered,
-            unacked,
+            buffered: VecDeque::new(),
+            unacked: VecDeque::new(),
             priorities: Priorities::default(),
-        })
+        }
     }
 
     async fn next_delivery(&mut self) -> Result<Delivery, BrokerError> {
-        let next = match &mut self.consumer {
-            Some(consumer) => consumer.next().await,
-            None => None,
-        };
-        let next = match next {
+        let next = match self.channel.next().await {
             Some(delivery) => delivery.map_err(|error| AmqpError::from(error).into()),
             None => Err(closed_by_rabbitmq()),
         };
@@ -108,7 +80,7 @@ impl AmqpSubscription {
 
     fn track(&mut self, delivery: Delivery) -> Result<Message, BrokerError> {
         self.unacked.push_back((Tag(delivery.delivery_tag), delivery.acker));
-        let message = self.inbox.take(delivery.delivery_tag)?;
+        let message = self.channel.inbox.take(delivery.delivery_tag)?;
         self.priorities.record(message.properties.priority);
         Ok(message)
     }
@@ -156,20 +128,8 @@ impl Subscription for AmqpSubscription {
         acks_sent(try_join_all(ackers.iter().map(|acker| acker.reject(BasicRejectOptions { requeue: false })))).await
     }
 
-    async fn close(mut self: Box<Self>) {
-        let (channel, consumer) = (self.channel.clone(), self.consumer.take());
-        // RabbitMQ's reply is behind the messages that wait for room in the inbox.
-        drop(self);
-        close_channel(channel, consumer).await;
-    }
-}
-
-impl Drop for AmqpSubscription {
-    fn drop(&mut self) {
-        // Without a runtime the process is exiting. That closes the socket, and RabbitMQ requeues the messages as well.
-        if let (Some(consumer), Ok(runtime)) = (self.consumer.take(), tokio::runtime::Handle::try_current()) {
-            runtime.spawn(close_channel(self.channel.clone(), Some(consumer)));
-        }
+    async fn close(self: Box<Self>) {
+        self.channel.close().await;
     }
 }
 
@@ -179,11 +139,6 @@ async fn acks_sent(sent: impl Future<Output = lapin::Result<Vec<bool>>>) -> Resu
         false => Ok(()),
         true => Err(BrokerError::Unavailable("the channel closed before the acknowledgement was sent".to_owned())),
     }
-}
-
-async fn close_channel(channel: Channel, consumer: Option<Consumer>) {
-    let _ = with_timeout(async { Ok(channel.close(200, "OK".into()).await?) }).await;
-    drop(consumer);
 }
 
 fn closed_by_rabbitmq() -> BrokerError {

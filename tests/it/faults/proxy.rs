@@ -1,8 +1,8 @@
 //! A faulty network: a proxy between a process and a server that can drop, delay and reset connections.
 
 use std::net::Ipv4Addr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -33,7 +33,12 @@ pub enum Mode {
     Throttle(usize),
     /// For one in this many packets from the process: forward it, drop the reply, and close the connection.
     LoseReplies(usize),
+    /// Wait this long before forwarding each packet from the server.
+    SlowReplies(Duration),
 }
+
+/// The next packet from the process that contains these bytes waits this long.
+type Delay = Arc<Mutex<Option<(&'static [u8], Duration)>>>;
 
 /// A proxy with its own port. It stops when this is dropped.
 pub struct Proxy {
@@ -45,6 +50,7 @@ pub struct Proxy {
     server: Arc<AtomicU16>,
     reset: Arc<AtomicBool>,
     cuts: Arc<AtomicUsize>,
+    delay: Delay,
     task: JoinHandle<()>,
 }
 
@@ -53,6 +59,7 @@ struct Settings {
     mode: watch::Receiver<Mode>,
     epoch: watch::Receiver<usize>,
     packets: Arc<AtomicUsize>,
+    delay: Delay,
     cuts: Arc<AtomicUsize>,
 }
 
@@ -64,7 +71,9 @@ impl Proxy {
         let (mode, epoch) = (watch::Sender::new(Mode::Pass), watch::Sender::new(0));
         let cuts = Arc::new(AtomicUsize::new(0));
         let (modes, epochs) = (mode.subscribe(), epoch.subscribe());
-        let settings = Settings { mode: modes, epoch: epochs, packets: Arc::default(), cuts: cuts.clone() };
+        let delay = Delay::default();
+        let settings =
+            Settings { mode: modes, epoch: epochs, packets: Arc::default(), delay: delay.clone(), cuts: cuts.clone() };
         let (server, reset) = (Arc::new(AtomicU16::new(server)), Arc::new(AtomicBool::default()));
         let (target, resets) = (server.clone(), reset.clone());
         let task = tokio::spawn(async move {
@@ -88,7 +97,7 @@ impl Proxy {
                 });
             }
         });
-        Self { port, mode, epoch, server, reset, cuts, task }
+        Self { port, mode, epoch, server, reset, cuts, delay, task }
     }
 
     /// Forwards new connections to another port.
@@ -104,6 +113,16 @@ impl Proxy {
     /// Changes the mode, also for open connections.
     pub fn set_mode(&self, mode: Mode) {
         self.mode.send_replace(mode);
+    }
+
+    /// Delays the next packet from the process that contains these bytes, and what follows on its connection.
+    pub fn delay_next(&self, bytes: &'static [u8], delay: Duration) {
+        *self.delay.lock().unwrap() = Some((bytes, delay));
+    }
+
+    /// Whether the packet that [`Self::delay_next`] waits for has not come yet.
+    pub fn will_delay(&self) -> bool {
+        self.delay.lock().unwrap().is_some()
     }
 
     /// Closes all connections.
@@ -155,6 +174,11 @@ async fn forward(client: &mut TcpStream, server: &mut TcpStream, settings: &Sett
             if count == 0 {
                 return std::io::Result::Ok(());
             }
+            let is_in_packet = |bytes: &[u8]| buffer[..count].windows(bytes.len()).any(|window| window == bytes);
+            let delay = settings.delay.lock().unwrap().take_if(|(bytes, _)| is_in_packet(bytes));
+            if let Some((_, delay)) = delay {
+                tokio::time::sleep(delay).await;
+            }
             let mode = *settings.mode.borrow();
             match mode {
                 Mode::DropRequests | Mode::BlackHole => continue,
@@ -165,7 +189,7 @@ async fn forward(client: &mut TcpStream, server: &mut TcpStream, settings: &Sett
                     settings.cuts.fetch_add(1, Ordering::Relaxed);
                     return Ok(());
                 }
-                Mode::Pass | Mode::Throttle(_) | Mode::LoseReplies(_) => to_server.write_all(&buffer[..count]).await?,
+                _ => to_server.write_all(&buffer[..count]).await?,
             }
         }
     };
@@ -176,6 +200,10 @@ async fn forward(client: &mut TcpStream, server: &mut TcpStream, settings: &Sett
             let count = from_server.read(&mut buffer[..limit]).await?;
             if count == 0 {
                 return std::io::Result::Ok(());
+            }
+            let mode = *settings.mode.borrow();
+            if let Mode::SlowReplies(delay) = mode {
+                tokio::time::sleep(delay).await;
             }
             if !*muted.borrow() && *settings.mode.borrow() != Mode::BlackHole {
                 to_client.write_all(&buffer[..count]).await?;
