@@ -38,6 +38,8 @@ use self::observed::Observed;
 
 #[doc(hidden)]
 pub mod admit;
+#[doc(hidden)]
+pub mod changes;
 mod client;
 mod connections;
 mod held;

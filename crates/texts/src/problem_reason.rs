@@ -38,6 +38,8 @@ pub enum ProblemReason {
     TooManyRequests,
     TooManySignIns,
     StoreUnavailable,
+    /// The request failed after it may have changed something.
+    ChangeUnconfirmed,
     BrokerUnavailable,
     /// The egress proxy or the name servers are down.
     EgressUnavailable,

@@ -19,7 +19,7 @@ use crate::access::scopes::Scopes;
 use crate::access::signing_keys::{KeyIndex, SigningKeys};
 use crate::console::console_session::Session;
 use crate::endpoints::chat::MAY_WRITE;
-use crate::serve::ClientAddress;
+use crate::serve::{ClientAddress, changes};
 use crate::{Code, Problem, ProblemReason, Service, StaffGrant, audit};
 
 /// The authenticated caller. Every request behind `authenticate` has one.
@@ -194,6 +194,9 @@ pub async fn perform(
     next: Next,
 ) -> Result<Response, Problem> {
     operation.check(proof.access())?;
+    if operation.waits_for_replicas() {
+        changes::begin(service, &mut request).await?;
+    }
     request.extensions_mut().insert(proof.access().clone());
     let recorded = audit::record(service, operation, proof.actor(), proof.is_console(), request, next);
     Ok(MAY_WRITE.scope(proof.access().may_write(), recorded).await)

@@ -44,6 +44,9 @@ const PAYLOAD: Access = Access::With(Scopes::PAYLOADS_READ);
 const MATCH: Access = Access::With(Scopes::ENDPOINTS_WRITE.and(Scopes::PAYLOADS_READ));
 pub(crate) const PUBLISH: Access = Access::With(Scopes::EVENTS_PUBLISH);
 
+const ADD_FORM: &str = "/console/workspaces/{workspace}/endpoints/new";
+const EDIT_FORM: &str = "/console/workspaces/{workspace}/endpoints/{endpoint}/edit";
+
 const fn of(method: &'static str, path: &'static str, access: Access, action: Option<AuditAction>) -> Operation {
     Operation { method, path, access, action }
 }
@@ -119,12 +122,12 @@ pub const OPERATIONS: &[Operation] = &[
     of("POST", "/console/workspaces/{workspace}/notices/{channel}", WRITE, Some(WorkspaceChanged)),
     of("POST", "/console/workspaces/{workspace}/notices/{channel}/remove", WRITE, Some(WorkspaceChanged)),
     of("POST", "/console/workspaces/{workspace}/notices/{channel}/test", WRITE, Some(TestSent)),
-    of("POST", "/console/workspaces/{workspace}/endpoints/new", WRITE, Some(EndpointCreated)),
+    of("POST", ADD_FORM, WRITE, Some(EndpointCreated)),
     of("POST", "/console/workspaces/{workspace}/endpoints/check", WRITE, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/preview", WRITE, None),
     of("GET", "/console/workspaces/{workspace}/endpoints/{endpoint}/created", WRITE, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/match", MATCH, None),
-    of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/edit", WRITE, Some(EndpointChanged)),
+    of("POST", EDIT_FORM, WRITE, Some(EndpointChanged)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/accept", WRITE, Some(EndpointChanged)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/delete", WRITE, Some(EndpointDeleted)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/enable", WRITE, Some(EndpointEnabled)),
@@ -165,6 +168,18 @@ impl Operation {
         let method = if *method == Method::HEAD { Method::GET } else { method.clone() };
         let known = OPERATIONS.iter().find(|known| known.method == method && known.path == path);
         known.or((method == Method::GET && path.starts_with("/console")).then_some(&PAGE))
+    }
+
+    /// Whether the operation changes what the store holds, apart from logs, and waits for that before its handler runs.
+    pub(crate) fn waits_for_replicas(&self) -> bool {
+        match self.action {
+            None | Some(PayloadRead | SecretRevealed | TestSent | RejectedReplayed) => false,
+            // A workspace's token is only signed, and a staff token is stored.
+            Some(TokenCreated) => self.path == "/v1/staff-tokens",
+            // The handlers of these forms wait, so that they can return the input after a refusal.
+            Some(_) if [ADD_FORM, EDIT_FORM].contains(&self.path) => false,
+            Some(_) => true,
+        }
     }
 
     /// Returns an error unless the caller may use the operation.

@@ -237,6 +237,8 @@ impl Service {
     /// The grant of a one-time code. The code cannot be used again.
     pub async fn redeem_code(&self, code: &str) -> Result<Option<SignedGrant>, Problem> {
         self.require_data()?;
+        // Otherwise a missing replica would use up the code, and open no session.
+        self.store.await_replicas(None).await?;
         let signed = self.store.get_and_delete(&code_name(code)).await?;
         self.verify_code(signed).await
     }

@@ -24,6 +24,7 @@ use tokio::time::Instant;
 use self::share::{Client, Permit, Shares};
 use crate::access::auth;
 use crate::request::body;
+use crate::serve::changes::Change;
 use crate::serve::{CHUNK_BYTES_MAX, with_guard};
 use crate::{Caller, Code, Problem, ProblemReason, Service};
 
@@ -130,8 +131,11 @@ impl Admission {
         DefaultBodyLimit::max(body::BODY_BYTES_MAX).apply(&mut request);
         let enables = request.uri().path().ends_with("/enable");
         let time_max = if enables { self.request_time_max.max(ENABLE_TIME_MAX) } else { self.request_time_max };
+        let change = Change::default();
+        request.extensions_mut().insert(change.clone());
         let result = tokio::time::timeout(time_max, self.process(client, request, next)).await;
-        let mut response = result.unwrap_or_else(|_| Err(timed_out())).unwrap_or_else(Problem::into_response);
+        let response = result.unwrap_or_else(|_| Err(timed_out())).unwrap_or_else(Problem::into_response);
+        let mut response = change.qualify(response);
         response.headers_mut().entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
         response
     }

@@ -5,17 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use askama::Template;
-use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
+use axum::{Extension, Router};
 use recadero_api::endpoints::create::Create;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::fields::LANES_MAX;
 use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, WorkspacePath};
+use recadero_api::serve::changes::Change;
 use recadero_api::{Errors, Problem, ProblemReason, Service};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::routing::conditions::Conditions;
@@ -165,6 +166,7 @@ async fn add(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
+    Extension(change): Extension<Change>,
     form: FormData,
 ) -> Result<Response, Problem> {
     let page = page.in_workspace(&service, &workspace).await?;
@@ -177,7 +179,10 @@ async fn add(
     errors.check(local_url::check_name(&service, &fields.url));
     let create = Create::from(fields.to_patch(can_recover(&service) || fields.recover, &mut errors));
     let created = match errors.finish() {
-        Ok(()) => service.create_endpoint(&workspace, &IdempotencyKey(Some(idempotency_key.clone())), create).await,
+        Ok(()) => {
+            let key = IdempotencyKey(Some(idempotency_key.clone()));
+            change.make(&service, &workspace, service.create_endpoint(&workspace, &key, create)).await
+        }
         Err(problem) => Err(with_errors_of(problem, service.new_config(create))),
     };
     match created {
@@ -221,6 +226,7 @@ async fn edit(
     page: Page,
     at: EndpointPath,
     State(service): State<Arc<Service>>,
+    Extension(change): Extension<Change>,
     form: FormData,
 ) -> Result<Response, Problem> {
     let mut fields = Fields::from_form(&service.event_types, &form);
@@ -231,7 +237,11 @@ async fn edit(
     errors.check(local_url::check_name(&service, &fields.url));
     let patch = fields.to_patch(can_recover(&service), &mut errors);
     let changed = match errors.finish() {
-        Ok(()) => service.update_endpoint(&at.workspace, &at.endpoint, &IfMatch::version(version), patch).await,
+        Ok(()) => {
+            let known = IfMatch::version(version);
+            let update = service.update_endpoint(&at.workspace, &at.endpoint, &known, patch);
+            change.make(&service, &at.workspace, update).await
+        }
         Err(problem) => Err(with_errors_of(problem, service.parse_patch(&patch))),
     };
     match changed {

@@ -67,6 +67,11 @@ texts! {
                     en: "The service is temporarily unavailable. Try again in a moment.",
                     es: "El servicio no está disponible en este momento. Inténtalo de nuevo en unos instantes.",
                 }
+                ProblemReason::ChangeUnconfirmed => {
+                    en: "We could not confirm your change, but it may have been made. Check before you try again.",
+                    es: "No hemos podido confirmar el cambio, pero puede que se haya aplicado. Compruébalo antes de \
+                         volver a intentarlo.",
+                }
                 ProblemReason::BrokerUnavailable => {
                     en: "RabbitMQ is temporarily unavailable. Try again in a moment.",
                     es: "RabbitMQ no está disponible en este momento. Inténtalo de nuevo en unos instantes.",
