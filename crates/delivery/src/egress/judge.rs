@@ -33,8 +33,13 @@ const VERDICT_WAIT_MAX: Duration = Duration::from_secs(4);
 /// How long the two hosts that passed last have before others are asked too.
 const FIRST_HOSTS_WAIT_MAX: Duration = Duration::from_millis(750);
 
-/// How long the store is searched for witnesses, and how often during an outage.
-const SEARCH_TIME_MAX: Duration = Duration::from_secs(1);
+/// How long probes wait for a search of the store if they have enough witnesses without it.
+const SEARCH_WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// After this time, a search begins no further step.
+const SEARCH_TIME_MAX: Duration = Duration::from_secs(10);
+
+/// How often the store is searched during an outage.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A search begins with so many workspaces whose attempts have failed last. Unlike most in the store, they have traffic.
@@ -224,7 +229,8 @@ impl Judge {
         });
         let mut round = Round::new(self.clone(), suspicion, reads_store);
         let mut first = self.panel(suspicion);
-        if can_show_outage(&first, self.clock.unix_ms()) {
+        let has_enough = can_show_outage(&first, self.clock.unix_ms());
+        if has_enough {
             first.truncate(PASSES_NEEDED);
             round.ask(first);
             let _ = timeout(FIRST_HOSTS_WAIT_MAX, round.finish()).await;
@@ -233,7 +239,13 @@ impl Judge {
             }
         }
         if reads_store {
-            let _ = timeout(SEARCH_TIME_MAX, self.search(suspicion, now)).await;
+            // In a task, because a slow store would otherwise end every search before it has found anything.
+            let search = tokio::spawn(self.clone().search(suspicion, now));
+            if has_enough {
+                let _ = timeout(SEARCH_WAIT_MAX, search).await;
+            } else {
+                let _ = search.await;
+            }
         }
         let panel = self.panel(suspicion);
         if suspicion == Suspicion::ProxyCredentials || can_show_outage(&panel, self.clock.unix_ms()) {
@@ -244,14 +256,17 @@ impl Judge {
     }
 
     /// Takes a step of the search in the store. The first search goes on until it has enough witnesses.
-    async fn search(&self, suspicion: Suspicion, now: Duration) {
+    async fn search(self: Arc<Self>, suspicion: Suspicion, now: Duration) {
         let is_first = self.with_case(suspicion, |case| case.searched_at.replace(now).is_none());
         let latest = |suspects: &LruCache<Origin, Suspect>| -> Vec<WorkspaceId> {
             suspects.iter().take(SEARCHED_SUSPECTS_MAX).map(|(_, suspect)| suspect.workspace.clone()).collect()
         };
         let workspaces = latest(&self.suspects.lock());
         let mut has_more = self.witnesses.search(workspaces).await;
-        while is_first && has_more && !can_show_outage(&self.panel(suspicion), self.clock.unix_ms()) {
+        while is_first && has_more && self.clock.monotonic() < now + SEARCH_TIME_MAX {
+            if can_show_outage(&self.panel(suspicion), self.clock.unix_ms()) {
+                return;
+            }
             has_more = self.witnesses.search(Vec::new()).await;
         }
     }

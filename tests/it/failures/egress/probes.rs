@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use hickory_resolver::proto::op::ResponseCode;
 use hickory_resolver::proto::rr::RecordType;
@@ -13,6 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use super::customers::{Customers, until_gauge};
 use super::server_fixture::{NameServer, Proxy, ProxyState};
 use super::{STRICT, first_failure, postponed, publish};
+use crate::faults::proxy::{Mode, Proxy as RedisProxy};
 use crate::operations::damage::console_page;
 use crate::rig::ca::Ca;
 use crate::rig::receiver::{Receiver, Response};
@@ -112,6 +113,36 @@ async fn forbidden_addresses_for_names_that_worked_are_our_outage_also_among_man
     let line = log.lines().find(|line| line.contains("egress outage")).expect(&log);
     assert!(line.contains("RECADERO_ALLOW_NETS") && line.contains("w1"), "{line}");
     assert!(customers.receivers.iter().all(|receiver| receiver.connections() == 1), "probes pass the guard");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_process_that_starts_during_an_outage_finds_its_witnesses_in_a_slow_store() {
+    let works = Arc::new(AtomicBool::new(true));
+    let is_answered = works.clone();
+    let names = NameServer::with_codes(0, move |name, _| {
+        let is_resolved = is_answered.load(Ordering::SeqCst) || !name.ends_with(".example");
+        Some(if is_resolved { ResponseCode::NoError } else { ResponseCode::ServFail })
+    })
+    .await;
+    let variables = [STRICT[0], STRICT[1], ("RECADERO_NAME_SERVERS", &names.address())];
+    let mut service = Service::start(&variables).await;
+    for number in 0..33 {
+        service.set_advanced_plan(&format!("idle{number}")).await;
+    }
+    let customers = Customers::by_name(&service).await;
+    customers.warm_up(&service).await;
+    assert_eq!(service.process.term(TIMEOUT).await, 0);
+
+    works.store(false, Ordering::SeqCst);
+    let proxy = RedisProxy::to(service.redis.port()).await;
+    let url = format!("redis://127.0.0.1:{}", proxy.port());
+    service.process = service.start_another(&[&variables[..], &[("RECADERO_REDIS_URL", &url)]].concat()).await;
+    proxy.set_mode(Mode::SlowReplies(Duration::from_millis(200)));
+    publish(&service, "w6", "1").await;
+    customers.until_told(&service).await;
+    proxy.set_mode(Mode::Pass);
+    assert_eq!(service.failures("w6").await, 0);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
