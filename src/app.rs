@@ -22,6 +22,7 @@ use recadero_intake::intake_health::IntakeHealth;
 use recadero_intake::router::Router;
 use recadero_intake::{queue_monitor, router};
 use recadero_notify::outcome::OutcomeChannel;
+use recadero_notify::share::{Share, may_follow_deliverers};
 use recadero_notify::{NotificationChannel, NotificationChannels};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -190,7 +191,12 @@ async fn run_round(
             urls: components.notice_urls.clone(),
         };
         let (store, telemetry) = (components.store.clone(), components.telemetry.clone());
-        background.spawn(recadero_notify::run(options.partitions, store, channels, telemetry, background_stop.clone()));
+        let share = NotifierShare { members: members.clone(), store: store.clone() };
+        let partitions = options.partitions;
+        let stop = background_stop.clone();
+        background.spawn(async move {
+            recadero_notify::run_with_share(partitions, &share, store, channels, telemetry, stop).await;
+        });
     }
     if let Some(archive) = archive.filter(|_| !is_lost) {
         let owner = delivers.then(|| ArchiveOwner { members: members.clone(), announcer: announcer.clone() });
@@ -237,6 +243,22 @@ impl Owner for ArchiveOwner {
 
     fn notify_ready(&self, lanes: Vec<LaneId>) {
         self.announcer.notify_ready(lanes);
+    }
+}
+
+/// The notifier polls the same partitions as the deliverer of its process.
+struct NotifierShare {
+    members: Arc<Members>,
+    store: Arc<dyn Store>,
+}
+
+impl Share for NotifierShare {
+    fn polls(&self, partition: Partition) -> bool {
+        self.members.polls(partition) || !self.store.census().is_some_and(may_follow_deliverers)
+    }
+
+    fn call_for_help(&self) {
+        self.members.call_for_help(&self.store);
     }
 }
 
@@ -296,6 +318,7 @@ fn router(queue: usize, options: &Options, components: &Components, announcer: A
         components.telemetry.clone(),
         router_options,
     )
+    .with_share_of_queues(&options.name)
     .with_id_conflicts(options.policy.id_conflicts)
     .with_ephemeral_store(components.store.clone())
     .with_unrouted_events(options.policy.keeps_unrouted_events())

@@ -13,6 +13,7 @@ mod crashes;
 mod event_buffer;
 mod fair;
 pub mod intake_health;
+mod priority;
 pub mod queue_monitor;
 mod queue_positions;
 mod rejecter;

@@ -5,7 +5,7 @@
 //! since that check.
 //!
 //! This only works for the process that consumes the queue. Others are subscribed too, but receive nothing, and report no
-//! lag.
+//! lag. RabbitMQ does not tell a consumer that it has handed the queue to another one.
 //!
 //! Rejected: AMQP's property `timestamp`, which publishers do not have to set.
 
@@ -15,7 +15,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// If a subscription has received nothing for this long, another process is the active consumer.
+/// If a subscription has held no message for this long, the queue is empty or another process is the active consumer.
 const PASSIVE_AFTER: Duration = Duration::from_secs(10);
 
 /// The maximum number of checks that are remembered for a queue. If there are more, every second one is forgotten.
@@ -27,10 +27,8 @@ pub struct QueuePositions(Mutex<BTreeMap<usize, Position>>);
 
 #[derive(Default)]
 struct Position {
-    /// When the current subscription began. `None` without one.
-    subscribed_at: Option<Instant>,
-    /// Whether this process has received messages over the last subscription.
-    is_active: bool,
+    /// When the current subscription began, or a message last left through it. `None` without one.
+    active_at: Option<Instant>,
     /// The messages that have left the queue through this process.
     left: u64,
     /// Unacknowledged messages.
@@ -44,21 +42,20 @@ impl QueuePositions {
     pub fn subscribe(&self, queue: usize) {
         let mut positions = self.0.lock();
         let position = positions.entry(queue).or_default();
-        (position.subscribed_at, position.is_active) = (Some(Instant::now()), false);
+        position.active_at = Some(Instant::now());
     }
 
     /// Records that a subscription has ended. Its unacknowledged messages return to the queue.
     pub fn unsubscribe(&self, queue: usize) {
         let mut positions = self.0.lock();
         let position = positions.entry(queue).or_default();
-        (position.subscribed_at, position.held) = (None, 0);
+        (position.active_at, position.held) = (None, 0);
     }
 
     /// Records that messages were received.
     pub fn receive(&self, queue: usize, count: usize) {
         let mut positions = self.0.lock();
         let position = positions.entry(queue).or_default();
-        position.is_active = true;
         position.held += count as u64;
     }
 
@@ -66,6 +63,7 @@ impl QueuePositions {
     pub fn leave(&self, queue: usize, count: usize) {
         let mut positions = self.0.lock();
         let position = positions.entry(queue).or_default();
+        position.active_at = Some(Instant::now());
         position.left += count as u64;
         position.held = position.held.saturating_sub(count as u64);
     }
@@ -78,8 +76,8 @@ impl QueuePositions {
 
 impl Position {
     fn lag(&mut self, ready: u64, now: Instant) -> Duration {
-        let is_passive = |since: Instant| !self.is_active && now.duration_since(since) > PASSIVE_AFTER;
-        if self.subscribed_at.is_some_and(is_passive) {
+        let is_passive = |since: Instant| self.held == 0 && now.duration_since(since) > PASSIVE_AFTER;
+        if self.active_at.is_some_and(is_passive) {
             self.checks.clear();
             return Duration::ZERO;
         }
@@ -142,6 +140,18 @@ mod tests {
         assert_eq!(after(&positions, 10, 4_000).await, 0, "it receives nothing");
         positions.receive(0, 1);
         assert_eq!(after(&positions, 5, 100).await, 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_process_that_has_handed_a_busy_queue_over_reports_no_lag() {
+        let positions = QueuePositions::default();
+        positions.subscribe(0);
+        positions.receive(0, 10);
+        after(&positions, 1, 500).await;
+        positions.leave(0, 10);
+        after(&positions, 5, 500).await;
+        assert_eq!(after(&positions, 10, 500).await, 0);
+        assert_eq!(after(&positions, 600, 500).await, 0);
     }
 
     #[tokio::test(start_paused = true)]

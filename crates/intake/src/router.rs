@@ -8,6 +8,8 @@
 //! Events that arrive shortly after a batch has left wait for each other, because most of a call's cost is fixed. An event after a
 //! quiet spell leaves at once. Small batches also share an acknowledgement; see `session.rs`.
 //!
+//! With several queues, the processes share them by the priorities of their subscriptions; see `priority.rs`.
+//!
 //! There are two kinds of errors:
 //!
 //! - *Store errors.* The batch starts again at its first event after a pause, with a new appender. The prefetch keeps
@@ -21,6 +23,7 @@
 //!   the socket, so this would save almost nothing.
 //! - Requeueing messages. A message that is returned explicitly could end up behind later ones.
 
+use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,6 +46,7 @@ use crate::crashes::{self, Crashes};
 use crate::event_buffer::EventBuffer;
 use crate::fair::Pause;
 use crate::intake_health::IntakeHealth;
+use crate::priority;
 use crate::rejecter::{Progress, Rejecter};
 use crate::routings::RoutingCache;
 use crate::session::{Context, Incoming, Session};
@@ -114,6 +118,8 @@ pub struct Router {
     intake_health: Arc<IntakeHealth>,
     id_conflicts: IdConflicts,
     keeps_unrouted: bool,
+    /// `None` if the router never takes its queue from another one.
+    priority: Option<NonZeroU16>,
 }
 
 /// Why a session ended.
@@ -162,6 +168,7 @@ impl Router {
             intake_health,
             id_conflicts: IdConflicts::Discard,
             keeps_unrouted: false,
+            priority: None,
         }
     }
 
@@ -188,6 +195,16 @@ impl Router {
         self
     }
 
+    /// Lets this process take a share of the queues, if there are several. Its name must be unique.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_share_of_queues(mut self, process: &str) -> Self {
+        if self.broker.queues() > 1 {
+            self.priority = Some(priority::of(process, self.options.queue));
+        }
+        self
+    }
+
     /// Shares the intake health with the routers of the process's other queues.
     #[must_use]
     pub fn with_intake_health(mut self, intake_health: Arc<IntakeHealth>) -> Self {
@@ -210,13 +227,9 @@ impl Router {
     async fn route(mut self, stop: CancellationToken) {
         let mut rejecter = Rejecter::new(Arc::clone(&self.broker), self.options.prefetch, self.options.seed);
         while !stop.is_cancelled() {
-            let end = match self.subscribe(&mut rejecter, &stop).await {
-                Ok(mut session) => {
-                    let end = self.consume_and_count_crashes(&mut session, &stop).await;
-                    session.close().await;
-                    end
-                }
-                Err(end) => end,
+            let end = match self.priority {
+                Some(priority) => self.run_session_with_priority(priority, &mut rejecter, &stop).await,
+                None => self.run_session(None, &mut rejecter, &stop).await,
             };
             match end {
                 SessionEnd::Stopped => break,
@@ -237,12 +250,57 @@ impl Router {
         }
     }
 
+    /// Runs a session with the priority once the store has accepted a write, and until then one without.
+    async fn run_session_with_priority(
+        &mut self,
+        priority: NonZeroU16,
+        rejecter: &mut Rejecter,
+        stop: &CancellationToken,
+    ) -> SessionEnd {
+        let store = Arc::clone(&self.store);
+        let backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(self.options.seed);
+        let mut written = std::pin::pin!(priority::await_write(&*store, self.options.queue, backoff));
+        if tokio::time::timeout(priority::WRITE_WAIT_MAX, &mut written).await.is_err() {
+            // The priority of a consumer cannot change, so this session ends in order when the write is accepted.
+            let stop_session = stop.child_token();
+            let mut session = std::pin::pin!(self.run_session(None, rejecter, &stop_session));
+            tokio::select! {
+                biased;
+                end = &mut session => return end,
+                () = written => stop_session.cancel(),
+            }
+            session.await;
+        }
+        self.run_session(Some(priority), rejecter, stop).await
+    }
+
+    async fn run_session(
+        &mut self,
+        priority: Option<NonZeroU16>,
+        rejecter: &mut Rejecter,
+        stop: &CancellationToken,
+    ) -> SessionEnd {
+        match self.subscribe(priority, rejecter, stop).await {
+            Ok(mut session) => {
+                let end = self.consume_and_count_crashes(&mut session, stop).await;
+                session.close().await;
+                end
+            }
+            Err(end) => end,
+        }
+    }
+
     async fn subscribe<'a>(
         &mut self,
+        priority: Option<NonZeroU16>,
         rejecter: &'a mut Rejecter,
         stop: &CancellationToken,
     ) -> Result<Session<'a>, SessionEnd> {
-        let subscribing = self.broker.subscribe(self.options.queue, self.options.prefetch);
+        let Options { queue, prefetch, .. } = self.options;
+        let subscribing = match priority {
+            Some(priority) => self.broker.subscribe_with_priority(queue, prefetch, priority),
+            None => self.broker.subscribe(queue, prefetch),
+        };
         match stop.run_until_cancelled(subscribing).await {
             None => Err(SessionEnd::Stopped),
             Some(Err(error)) => Err(SessionEnd::Broker(error)),

@@ -2,16 +2,20 @@
 //! they hold messages.
 
 mod broker;
+mod consumers;
 mod network;
+mod shared_queues;
 
 use std::time::Duration;
 
 use lapin::options::QueueDeleteOptions;
 
+use self::consumers::until_consumers;
 use super::installation::{Installation, QUEUE, create_endpoints, metric, queue_depth, until_idle};
 use super::proxy::{Mode, Proxy};
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, ms, sized};
+use crate::rig::cluster::Cluster;
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::Process;
@@ -45,7 +49,8 @@ pub async fn proxied(rabbit: &Rabbit) -> (Proxy, String) {
 #[tokio::test]
 async fn rabbitmq_killed_and_restarted_loses_and_repeats_nothing() {
     let receiver = receiver().await;
-    let (redis, mut rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::start());
+    let (redis, mut cluster) = tokio::join!(Redis::start(Options::default()), Cluster::start(1, &[]));
+    let rabbit = &mut cluster.nodes[0];
     let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     tokio::time::sleep(DECLARATION_WRITTEN).await;
@@ -66,7 +71,8 @@ async fn rabbitmq_killed_and_restarted_loses_and_repeats_nothing() {
     let findings = ledger.verify(&receiver, &LANES);
     findings.report(&[("kills", kills.into())]);
     assert_eq!(findings.repeats, 0, "{findings}");
-    assert_eq!((queue_depth(&rabbit, QUEUE).await, queue_depth(&rabbit, REJECTED).await), (0, 0));
+    assert_eq!((queue_depth(rabbit, QUEUE).await, queue_depth(rabbit, REJECTED).await), (0, 0));
+    until_consumers(&cluster, 0, 1, 1).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

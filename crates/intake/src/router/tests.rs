@@ -4,6 +4,7 @@ mod acks;
 mod alarms;
 mod fakes;
 mod fixture;
+mod priorities;
 mod turns;
 
 use std::sync::Arc;

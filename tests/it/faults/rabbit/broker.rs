@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::consumers::until_consumers;
 use super::{DECLARATION_WRITTEN, REJECTED, receiver};
 use crate::faults::installation::{Installation, QUEUE, create_endpoints, metric, queue_depth, until_idle};
 use crate::faults::proxy::{Mode, Proxy};
@@ -23,8 +24,9 @@ async fn a_store_outage_longer_than_rabbitmqs_consumer_timeout_loses_and_repeats
     let timeout = Duration::from_secs(sized(2, 60));
     let limit = format!("consumer_timeout = {}", timeout.as_millis());
     let lines = [&*limit, "-rabbit channel_tick_interval 1000"];
-    let (receiver, mut redis, rabbit) =
-        tokio::join!(receiver(), Redis::start(Options::default()), Rabbit::start_with(&lines));
+    let (receiver, mut redis, cluster) =
+        tokio::join!(receiver(), Redis::start(Options::default()), Cluster::start(1, &lines));
+    let rabbit = &cluster.nodes[0];
     let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), sized(1_000, 10_000)));
@@ -45,8 +47,9 @@ async fn a_store_outage_longer_than_rabbitmqs_consumer_timeout_loses_and_repeats
         findings.repeats_per_lane_max <= 1,
         "only an attempt whose outcome was not recorded is repeated: {findings}"
     );
-    until("all messages are acknowledged", TIMEOUT, async || queue_depth(&rabbit, QUEUE).await == 0).await;
-    assert_eq!(queue_depth(&rabbit, REJECTED).await, 0);
+    until("all messages are acknowledged", TIMEOUT, async || queue_depth(rabbit, QUEUE).await == 0).await;
+    assert_eq!(queue_depth(rabbit, REJECTED).await, 0);
+    until_consumers(&cluster, 0, 1, 1).await;
 }
 
 /// RabbitMQ blocks connections that publish. Connections that only consume and acknowledge are not affected.
@@ -82,6 +85,7 @@ async fn during_rabbitmqs_memory_alarm_confirmed_events_are_delivered_and_nothin
     findings.report(&[]);
     assert_eq!(findings.repeats, 0, "{findings}");
     assert_eq!((queue_depth(rabbit, QUEUE).await, queue_depth(rabbit, REJECTED).await), (0, 0));
+    until_consumers(&cluster, 0, 1, 1).await;
 }
 
 /// The publisher and Recadero connect through a load balancer.
@@ -123,4 +127,5 @@ async fn killing_the_queues_leader_loses_and_repeats_nothing() {
     findings.report(&[("kills", 1.into())]);
     assert_eq!(findings.repeats, 0, "{findings}");
     assert_eq!(queue_depth(&cluster.nodes[1], QUEUE).await, 0);
+    until_consumers(&cluster, 1, 1, 1).await;
 }

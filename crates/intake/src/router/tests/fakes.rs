@@ -2,6 +2,7 @@
 //! only the reply is lost. They wrap the in-process broker and the in-memory store.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -67,6 +68,8 @@ pub(super) struct Faults {
     /// Whether the broker refuses publishes.
     pub(super) alarm: Mutex<bool>,
     pub(super) closed: tokio::sync::Notify,
+    /// The priority of each subscription.
+    pub(super) priorities: Mutex<Vec<Option<NonZeroU16>>>,
     counts: Mutex<BTreeMap<Op, usize>>,
 }
 
@@ -120,6 +123,7 @@ impl Broker for FlakyBroker {
     }
 
     async fn subscribe(&self, queue: usize, prefetch: u16) -> std::result::Result<Box<dyn Subscription>, BrokerError> {
+        self.1.priorities.lock().push(None);
         let failure = self.1.next_failure(Op::Subscribe).await;
         let inner = self.0.subscribe(queue, prefetch).await?;
         if failure.is_some() {
@@ -127,6 +131,17 @@ impl Broker for FlakyBroker {
         } else {
             Ok(Box::new(FlakySubscription(inner, Arc::clone(&self.1))))
         }
+    }
+
+    async fn subscribe_with_priority(
+        &self,
+        queue: usize,
+        prefetch: u16,
+        priority: NonZeroU16,
+    ) -> std::result::Result<Box<dyn Subscription>, BrokerError> {
+        let subscription = self.subscribe(queue, prefetch).await;
+        *self.1.priorities.lock().last_mut().unwrap() = Some(priority);
+        subscription
     }
 
     async fn reject(&self, rejected: Vec<OutgoingMessage>) -> std::result::Result<(), BrokerError> {

@@ -1,0 +1,170 @@
+//! On RabbitMQ 4, the routers of several processes share the queues.
+//!
+//! `RECADERO_TEST_OLD` names the program of an earlier release, which then runs beside those that come and go.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use super::consumers::until_consumers;
+use super::{REJECTED, receiver};
+use crate::faults::installation::{Installation, create_endpoints, metric, queue_depth, until_idle};
+use crate::faults::upstream::{Traffic, TrafficPlan};
+use crate::faults::{TIMEOUT, sized};
+use crate::rig::cluster::Cluster;
+use crate::rig::publish::Publisher;
+use crate::rig::recadero::{Process, run};
+use crate::rig::receiver::Receiver;
+use crate::rig::redis::{Options, Redis};
+use crate::rig::until;
+
+const QUEUES: usize = 8;
+/// With so many workspaces, each queue has some.
+const LANES: [u16; 64] = [1; 64];
+
+struct Site {
+    installation: Installation,
+    /// The process with the other roles.
+    others: Process,
+    receiver: Receiver,
+    cluster: Cluster,
+    redis: Redis,
+}
+
+impl Site {
+    async fn start() -> Self {
+        let (receiver, redis, cluster) =
+            tokio::join!(receiver(), Redis::start(Options::default()), Cluster::start(1, &[]));
+        let installation =
+            Installation::new(&redis.url(), cluster.nodes[0].url()).with("RECADERO_AMQP_QUEUES", &QUEUES.to_string());
+        let others = installation.clone().with("RECADERO_ROLES", "api,deliverer").serve().await;
+        create_endpoints(&others, &receiver, &LANES).await;
+        Self { installation: installation.with("RECADERO_ROLES", "router"), others, receiver, cluster, redis }
+    }
+
+    fn traffic(&self) -> Traffic {
+        Traffic::start(
+            self.cluster.nodes[0].url(),
+            TrafficPlan { rate: Some(400), ..TrafficPlan::endless(LANES.len()) },
+        )
+    }
+
+    /// How many events each router stores while the next thousand arrive.
+    async fn shares(&self, routers: &[&Process]) -> Vec<f64> {
+        let mut shares = Vec::new();
+        for router in routers {
+            shares.push(-stored(router).await);
+        }
+        self.receiver.wait_for(self.receiver.count() + 1_000, TIMEOUT).await;
+        for (share, router) in shares.iter_mut().zip(routers) {
+            *share += stored(router).await;
+        }
+        println!("shares: {shares:?}");
+        shares
+    }
+
+    async fn until_shared(&self, first: &Process, second: &Process) {
+        let is_shared = async || self.shares(&[first, second]).await.iter().all(|share| *share > 0.0);
+        until("both routers store events", TIMEOUT, is_shared).await;
+    }
+
+    async fn verify(&self, traffic: Traffic) {
+        let ledger = traffic.stop().await;
+        ledger.wait_for_arrival(&self.receiver, TIMEOUT).await;
+        until_idle(&self.others, LANES.len()).await;
+        let findings = ledger.verify(&self.receiver, &LANES);
+        findings.report(&[]);
+        assert_eq!(findings.repeats, 0, "{findings}");
+    }
+}
+
+async fn stored(router: &Process) -> f64 {
+    metric(router, "events_received_total", "").await
+}
+
+#[ignore = "needs RabbitMQ 4: run tests/run --all servers"]
+#[tokio::test]
+async fn routers_that_come_and_go_share_the_queues_and_keep_the_order() {
+    let site = Site::start().await;
+    let mut old = None;
+    if let Some(program) = std::env::var_os("RECADERO_TEST_OLD").map(PathBuf::from) {
+        old = Some(Process::serve_with_program(&program, &site.installation.variables()).await);
+    }
+    let mut routers = vec![site.installation.serve().await];
+    let traffic = site.traffic();
+    for round in 0..sized(4, 20) {
+        routers.push(site.installation.serve().await);
+        site.until_shared(&routers[0], &routers[1]).await;
+        let third = site.installation.serve().await;
+        site.shares(&[&routers[0], &routers[1], &third]).await;
+        for mut leaving in [routers.remove(0), third] {
+            if round % 2 == 0 {
+                assert_eq!(leaving.term(TIMEOUT).await, 0);
+            } else {
+                leaving.kill9();
+            }
+        }
+        if let Some(old) = &old {
+            routers[0].kill9();
+            assert!(site.shares(&[old]).await[0] > 0.0, "the earlier release takes over");
+            routers[0].restart().await;
+        }
+    }
+    site.verify(traffic).await;
+    until_consumers(&site.cluster, 0, QUEUES, 1 + usize::from(old.is_some())).await;
+}
+
+#[ignore = "needs RabbitMQ 4: run tests/run --all servers"]
+#[tokio::test]
+async fn a_router_takes_no_queue_until_redis_accepts_its_writes() {
+    let site = Site::start().await;
+    let working = site.installation.serve().await;
+    let traffic = site.traffic();
+    // Redis has no replica, so this router could acknowledge nothing.
+    let newcomer = site.installation.clone().with("RECADERO_DURABILITY", "replica").serve().await;
+    until("the newcomer says why", TIMEOUT, async || newcomer.log().contains("leaves the queue to others")).await;
+    until_consumers(&site.cluster, 0, QUEUES, 2).await;
+    site.shares(&[&working, &newcomer]).await;
+    site.verify(traffic).await;
+    assert_eq!(metric(&newcomer, "intake_stopped", "").await, 0.0, "it has received no event");
+
+    let _replica = Redis::start(Options { replica_of: Some(site.redis.port()), ..Options::default() }).await;
+    let plan = TrafficPlan { id_prefix: "later", ..TrafficPlan::endless(LANES.len()) };
+    let traffic = Traffic::start(site.cluster.nodes[0].url(), plan);
+    site.until_shared(&working, &newcomer).await;
+    traffic.stop().await;
+    until_consumers(&site.cluster, 0, QUEUES, 2).await;
+}
+
+/// Each queue gets an invalid message that cannot be published, and its router holds it for two minutes.
+#[ignore = "needs RabbitMQ 4: run tests/run --all servers"]
+#[tokio::test]
+async fn a_held_rejected_message_delays_a_hand_over_until_it_is_dead_lettered() {
+    let site = Site::start().await;
+    let rabbit = &site.cluster.nodes[0];
+    assert_eq!(run(&["topology"], &site.installation.variables()).await.0, 0);
+    let publisher = Publisher::connect(rabbit.url()).await;
+    site.cluster.ctl(0, &["add_user", "limited", "limited"]).await;
+    site.cluster.ctl(0, &["set_permissions", "limited", ".*", r"^recadero\.events", ".*"]).await;
+    let limited = rabbit.url().replace("guest:guest", "limited:limited");
+    let limited = site.installation.clone().with("RECADERO_AMQP_URL", &limited).with("RECADERO_DECLARE", "false");
+    let holder = limited.serve().await;
+    for number in 0..LANES.len() {
+        publisher.event("message.received", &format!("w{number}"), "invalid", b"not JSON").await;
+    }
+    let held = async || metric(&holder, "events_rejected_held", "").await as usize;
+    until("the invalid messages are held", TIMEOUT, async || held().await == LANES.len()).await;
+
+    let newcomer = site.installation.serve().await;
+    until_consumers(&site.cluster, 0, QUEUES, 2).await;
+    let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(20), ..TrafficPlan::endless(LANES.len()) });
+    let lag = async || metric(&holder, "intake_queue_lag_seconds", "").await;
+    until("the lag shows the delay", TIMEOUT, async || lag().await >= 20.0).await;
+    assert!(stored(&holder).await > 0.0, "the queues that stay with the holder flow");
+    assert_eq!(stored(&newcomer).await, 0.0);
+
+    until("the hand-over ends", Duration::from_secs(180), async || stored(&newcomer).await > 0.0).await;
+    site.verify(traffic).await;
+    let is_kept = async || queue_depth(rabbit, REJECTED).await as usize == LANES.len();
+    until("all invalid messages are kept", TIMEOUT, is_kept).await;
+    until("the lag ends", TIMEOUT, async || lag().await == 0.0).await;
+}
