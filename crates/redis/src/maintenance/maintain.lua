@@ -100,9 +100,23 @@ function Maintain.take_overflowed(endpoint)
   return count
 end
 
+-- Does what depends on the data that is left after expiry. Returns whether it has warned of the client certificate.
+function Maintain.conclude(endpoint, events, bytes, oldest_ms)
+  if clock.may_expire then DropWarnings.warn_of_expiring_drops(endpoint) end
+  local list = DroppedList.of(endpoint)
+  if list.gone > 0 and DroppedList.gone_events(endpoint) == 0 then
+    list.gone, list.gone_seq = 0, 0
+    DroppedList.save(endpoint)
+  end
+  EndedLanes.delete(endpoint)
+  warn_of_filling(endpoint, events, bytes)
+  Readings.measure_progress(endpoint, events, oldest_ms)
+  return Maintain.warn_of_expiry(endpoint)
+end
+
 function Maintain.visit(endpoint)
   if not exists(endpoint) then forget_visits(endpoint.workspace.partition, endpoint_path(endpoint)) end
-  -- An endpoint whose lanes have changed is left to the next pass.
+  -- An endpoint whose lanes have changed since the caller read them is left to the next step or pass.
   if Generations.refusal_of(endpoint) then return nil end
   -- The plan that follows replaces all requests.
   endpoint.is_visit_requested = true
@@ -128,20 +142,12 @@ function Maintain.visit(endpoint)
   end
   Maintain.repair_lanes(endpoint)
   Dropped.repair(endpoint)
-  if clock.may_expire then
-    if list.events > 0 then Retention.delete_expired_dropped(endpoint) end
-    DropWarnings.warn_of_expiring_drops(endpoint)
-  end
-  if list.gone > 0 and DroppedList.gone_events(endpoint) == 0 then
-    list.gone, list.gone_seq = 0, 0
-    DroppedList.save(endpoint)
-  end
+  if clock.may_expire and list.events > 0 then Retention.delete_expired_dropped(endpoint) end
   load_retention(endpoint.workspace)
   Retention.delete_expired_rows(endpoint)
   if endpoint.workspace.deletes_payloads then
     for _, lane in ipairs(endpoint.lanes) do Retention.delete_payloads(lane) end
   end
-  EndedLanes.delete(endpoint)
   local events, bytes = sum_backlog(endpoint.lanes)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
@@ -150,9 +156,9 @@ function Maintain.visit(endpoint)
   local paced = Maintain.is_paced(endpoint, events)
   local oldest_ms = oldest_event_ms(endpoint)
   Maintain.rank(endpoint, events, oldest_ms, paced)
-  warn_of_filling(endpoint, events, bytes)
-  Readings.measure_progress(endpoint, events, oldest_ms)
-  local is_warned = Maintain.warn_of_expiry(endpoint)
+  -- A step that has reached its bound may have left expired events. They must not cause a warning, so the next step concludes.
+  local is_warned = false
+  if rest > 0 then is_warned = Maintain.conclude(endpoint, events, bytes, oldest_ms) end
   Maintain.plan_for_events(endpoint)
   if not clock.may_expire then plan(endpoint, clock.suspended_until_ms) end
   if rest == 0 or paced or endpoint.has_new_oldest then plan(endpoint, now) end

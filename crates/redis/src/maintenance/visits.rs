@@ -19,8 +19,9 @@ use recadero_core::store::maintenance::MaintenanceStep;
 use recadero_core::store::{Result, StoreError};
 
 use super::EndpointPath as Path;
-use super::scripts::{LongestWaits, Maintain, VisitReply};
+use super::scripts::{LongestWaits, Maintain, MaintainReply, VisitReply};
 use crate::RedisStore;
+use crate::connection::ScriptCall;
 use crate::lanes::generations::Generations;
 use crate::scans::Scan;
 use crate::scripts::replies::Caught;
@@ -129,20 +130,17 @@ impl RedisStore {
         omissions: &Omissions,
     ) -> Result<()> {
         let Some(((first, _), _)) = endpoints.first() else { return Ok(()) };
-        let mut frame = self.frame();
-        for ((workspace, endpoint), generations) in endpoints {
-            generations.add_all_lanes(&mut frame, workspace, endpoint);
-        }
+        let mut endpoints = endpoints.to_vec();
         let trusted_until_ms = self.clock_watch.lock().trusted_until_ms(self.partition(first), self.monotonic());
         let WaitLimits { retry_ms, enabled_ms, disabled_ms } = WaitLimits::of(&self.policy);
         let lease_ms = millis(self.policy.longest_timeout() + LEASE_MARGIN);
         let wait_limits = LongestWaits { retry_ms, enabled_ms, disabled_ms, lease_ms };
-        let call =
-            self.frame_call(&frame.sorted(), &Maintain { limit: EXPIRED_PER_STEP, trusted_until_ms, wait_limits });
+        let maintain = Maintain { limit: EXPIRED_PER_STEP, trusted_until_ms, wait_limits };
         let mut last = MaintenanceStep::default();
         // The workspace whose expired events have filled the previous step.
         let mut expiring: Option<&WorkspaceId> = None;
         for _ in 0..MAINTAIN_STEPS_MAX {
+            let call = self.maintain_call(&endpoints, &maintain);
             let reply = match expiring.take() {
                 None => self.connections.run(&call).await?,
                 Some(workspace) => match self.for_step_without_waiting(workspace, Scan::Discard).await {
@@ -153,7 +151,7 @@ impl RedisStore {
             step.has_shortened_waits |= reply.has_shortened_waits;
             step.ready.extend(reply.ready);
             last = MaintenanceStep::default();
-            for ((path, _), VisitReply { dropped: count, state }) in endpoints.iter().zip(reply.visits) {
+            for (&(path, _), VisitReply { dropped: count, state }) in endpoints.iter().zip(reply.visits) {
                 let (workspace, endpoint) = path;
                 if count > EXPIRED_PER_STEP as u64 / 2 {
                     expiring = Some(workspace);
@@ -202,6 +200,12 @@ impl RedisStore {
             if !reply.has_more {
                 break;
             }
+            // Expiry can end a lane generation, and the script skips an endpoint unless the call names its current lanes.
+            let paths: Vec<_> = endpoints.iter().map(|((workspace, endpoint), _)| (workspace, endpoint)).collect();
+            let generations = self.generations_at(&paths).await?;
+            for ((_, named), current) in endpoints.iter_mut().zip(generations) {
+                *named = current;
+            }
             // The endpoints of later workspaces get steps of their own, so that they do not wait for this one's budget.
             if let Some(workspace) = expiring {
                 let (these, later) = endpoints.split_at(endpoints.partition_point(|((of, _), _)| of <= workspace));
@@ -217,5 +221,13 @@ impl RedisStore {
         step.eviction_candidates.extend(last.eviction_candidates);
         step.memory.extend(last.memory);
         Ok(())
+    }
+
+    fn maintain_call(&self, endpoints: &[Visit<'_>], maintain: &Maintain) -> ScriptCall<MaintainReply> {
+        let mut frame = self.frame();
+        for ((workspace, endpoint), generations) in endpoints {
+            generations.add_all_lanes(&mut frame, workspace, endpoint);
+        }
+        self.frame_call(&frame.sorted(), maintain)
     }
 }

@@ -27,6 +27,7 @@ promises! {
     the_byte_limit_deletes_dropped_events_first,
     events_dropped_by_the_byte_limit_cannot_be_resent,
     maintenance_drops_events_beyond_the_age_limit,
+    one_round_of_maintenance_expires_a_long_backlog_in_several_lane_generations,
     the_age_limit_drops_no_event_that_is_leased_or_retried,
     the_dropped_list_keeps_the_newest_events,
     dropped_events_are_kept_for_their_retention,
@@ -165,6 +166,23 @@ async fn maintenance_drops_events_beyond_the_age_limit(open: &Open) {
     assert_eq!(counts(&fixture.run_maintenance().await.dropped), [(DropReason::BacklogAge, 1)]);
     assert_eq!(fixture.dropped("ep_a").await[0].reason, DropReason::BacklogAge);
     assert_eq!(fixture.deliver_all().await, ["2"]);
+}
+
+async fn one_round_of_maintenance_expires_a_long_backlog_in_several_lane_generations(open: &Open) {
+    let fixture = fixture_with_limits(open, |limits| limits.backlog_age = HOUR).await;
+    fixture.publish(&["first"]).await;
+    fixture.change_lanes("ep_a", 2).await;
+    for number in 0..500 {
+        fixture.publish_for_contact(&number.to_string(), number).await;
+    }
+    fixture.advance(59 * MINUTE);
+    fixture.publish(&["young"]).await;
+    fixture.advance(MINUTE);
+    let round = fixture.run_maintenance().await;
+    assert_eq!(counts(&round.dropped), [(DropReason::BacklogAge, 501)]);
+    assert_eq!(Duration::from_millis(round.oldest_ms), MINUTE);
+    assert_eq!(round.memory.len(), 1, "the endpoint is measured");
+    assert_eq!(fixture.deliver_all().await, ["young"]);
 }
 
 async fn the_age_limit_drops_no_event_that_is_leased_or_retried(open: &Open) {

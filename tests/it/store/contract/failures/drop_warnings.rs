@@ -18,6 +18,7 @@ promises! {
     the_count_of_an_outage_outlasts_a_step_back_of_the_clock,
     a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_and_at_the_first_loss,
     a_burst_that_fills_a_backlog_and_loses_events_causes_one_warning,
+    events_that_have_expired_cause_no_warning_of_a_filling_backlog,
     a_dropped_event_is_lost_to_another_with_its_id_but_not_to_its_own_copy,
 }
 
@@ -136,6 +137,20 @@ async fn a_burst_that_fills_a_backlog_and_loses_events_causes_one_warning(open: 
     fixture.advance(2 * SECOND);
     assert_eq!(lost(&fixture).await, 3);
     assert_eq!(warnings(&fixture).await, [("dropped".to_owned(), None)]);
+}
+
+async fn events_that_have_expired_cause_no_warning_of_a_filling_backlog(open: &Open) {
+    let mut policy = Policy::default();
+    policy.limits.backlog_events = 600;
+    policy.limits.backlog_age = HOUR;
+    let fixture = StoreFixture::open_with(open, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.create_endpoint("ep_b", 1).await;
+    for number in 0..550 {
+        fixture.publish(&[number.to_string().as_str()]).await;
+    }
+    fixture.advance(HOUR);
+    assert_eq!(warnings(&fixture).await, vec![("dropped".to_owned(), None); 2]);
 }
 
 async fn a_dropped_event_is_lost_to_another_with_its_id_but_not_to_its_own_copy(open: &Open) {
