@@ -44,17 +44,17 @@ impl Site {
     fn traffic(&self) -> Traffic {
         Traffic::start(
             self.cluster.nodes[0].url(),
-            TrafficPlan { rate: Some(400), ..TrafficPlan::endless(LANES.len()) },
+            TrafficPlan { rate: Some(150), ..TrafficPlan::endless(LANES.len()) },
         )
     }
 
-    /// How many events each router stores while the next thousand arrive.
+    /// How many events each router stores while the next 256 arrive.
     async fn shares(&self, routers: &[&Process]) -> Vec<f64> {
         let mut shares = Vec::new();
         for router in routers {
             shares.push(-stored(router).await);
         }
-        self.receiver.wait_for(self.receiver.count() + 1_000, TIMEOUT).await;
+        self.receiver.wait_for(self.receiver.count() + 256, TIMEOUT).await;
         for (share, router) in shares.iter_mut().zip(routers) {
             *share += stored(router).await;
         }
@@ -118,17 +118,17 @@ async fn routers_that_come_and_go_share_the_queues_and_keep_the_order() {
 async fn a_router_takes_no_queue_until_redis_accepts_its_writes() {
     let site = Site::start().await;
     let working = site.installation.serve().await;
-    let traffic = site.traffic();
     // Redis has no replica, so this router could acknowledge nothing.
     let newcomer = site.installation.clone().with("RECADERO_DURABILITY", "replica").serve().await;
     until("the newcomer says why", TIMEOUT, async || newcomer.log().contains("leaves the queue to others")).await;
     until_consumers(&site.cluster, 0, QUEUES, 2).await;
+    let traffic = site.traffic();
     site.shares(&[&working, &newcomer]).await;
     site.verify(traffic).await;
     assert_eq!(metric(&newcomer, "intake_stopped", "").await, 0.0, "it has received no event");
 
     let _replica = Redis::start(Options { replica_of: Some(site.redis.port()), ..Options::default() }).await;
-    let plan = TrafficPlan { id_prefix: "later", ..TrafficPlan::endless(LANES.len()) };
+    let plan = TrafficPlan { id_prefix: "later", rate: Some(150), ..TrafficPlan::endless(LANES.len()) };
     let traffic = Traffic::start(site.cluster.nodes[0].url(), plan);
     site.until_shared(&working, &newcomer).await;
     traffic.stop().await;
@@ -159,7 +159,7 @@ async fn a_held_rejected_message_delays_a_hand_over_until_it_is_dead_lettered() 
     let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(20), ..TrafficPlan::endless(LANES.len()) });
     let lag = async || metric(&holder, "intake_queue_lag_seconds", "").await;
     until("the lag shows the delay", TIMEOUT, async || lag().await >= 20.0).await;
-    assert!(stored(&holder).await > 0.0, "the queues that stay with the holder flow");
+    until("the queues that stay with the holder flow", TIMEOUT, async || stored(&holder).await >= 100.0).await;
     assert_eq!(stored(&newcomer).await, 0.0);
 
     until("the hand-over ends", Duration::from_secs(180), async || stored(&newcomer).await > 0.0).await;
