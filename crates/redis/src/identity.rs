@@ -83,7 +83,7 @@ impl RedisStore {
         let before: Vec<_> = (0..self.partitions).map(|number| self.identities.of(Partition(number))).collect();
         let is_defended = self.identities.has_had_workspace();
         let all: Vec<_> = (0..self.partitions).map(Partition).collect();
-        let mut readings = self.read_identities(&all).await;
+        let (mut readings, clocks) = tokio::join!(biased; self.read_identities(&all), self.read_clocks());
         let is_established = readings.iter().any(|it| it.found.stamp.is_some_and(|stamp| stamp.age_s > 0));
         let verdict = |reading: &Reading| {
             let known = if is_defended { before[usize::from(reading.partition.0)].known } else { Known::default() };
@@ -101,7 +101,8 @@ impl RedisStore {
             && (is_established || readings.len() == all.len());
         let mut check = Check { has_reply: !readings.is_empty(), ..Check::default() };
         for reading in &readings {
-            let Reading { partition, ref found, is_age_due, .. } = *reading;
+            let Reading { partition, ref found, .. } = *reading;
+            let is_age_due = reading.is_age_due(clocks.get(&partition).copied());
             let seen = before[usize::from(partition.0)];
             match self.excuse_failover(verdict(reading), reading, seen).await {
                 None | Some(Verdict::Unused) => {}

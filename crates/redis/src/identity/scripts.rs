@@ -4,16 +4,8 @@ use bytes::Bytes;
 
 use crate::scripts::arguments::{Digits, Key, arguments};
 use crate::scripts::declare_scripts;
-use crate::scripts::replies::replies;
 
 declare_scripts! {
-    /// Returns `None` for a partition whose hash is damaged.
-    ReadIdentity = "read_identity" {
-        partitions: Vec<PartitionKeys>,
-        /// The caller's field `appended.<n>`.
-        own_field: String,
-    } -> Vec<Option<IdentityReply>>;
-
     /// Each key is the hash of a partition.
     #[derive(Default)]
     WriteIdentity = "write_identity" {
@@ -36,12 +28,6 @@ declare_scripts! {
 }
 
 arguments! {
-    struct PartitionKeys {
-        key: Key,
-        /// Given only if the caller looks for workspaces.
-        workspaces: Option<Key>,
-    }
-
     /// Gives an identity to a partition that has neither one nor a mark.
     struct Start {
         key: Key,
@@ -73,23 +59,5 @@ arguments! {
     struct EndedJump {
         key: Key,
         jumped_to: Digits,
-    }
-}
-
-replies! {
-    /// The fields are those of `identity/identity.lua`. They stay texts, so that a damaged one fails only its partition.
-    struct IdentityReply {
-        identity: Option<String>,
-        age_s: Option<String>,
-        appends: Option<String>,
-        aged_ms: Option<String>,
-        replaces: String,
-        mark: Option<String>,
-        is_age_due: bool,
-        /// The appends of the caller.
-        own_appends: u64,
-        /// `jumped_to`, while numbers have to jump.
-        jump: Option<String>,
-        has_workspace: bool,
     }
 }

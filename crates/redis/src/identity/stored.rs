@@ -1,20 +1,27 @@
 //! Reads and changes the fields of `identity/identity.lua`.
+//!
+//! Every process reads every partition once a second, because only it knows what it has seen there. The reads are plain
+//! commands: on a Cluster, a script for each partition would cost Redis many times as much.
+
+use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use recadero_core::ids::Partition;
 use recadero_core::store::identity::{Appends, Found, Stamp, UNKNOWN_IDENTITY};
 use recadero_core::store::{Result, StoreError};
+use redis::{Pipeline, Value};
 
 use super::known::{Identities, Seen};
-use super::scripts::{
-    EndedJump, IdentityReply, Loss, LostWrites, PartitionKeys, ReadIdentity, Release, Start, WriteIdentity,
-};
+use super::scripts::{EndedJump, Loss, LostWrites, Release, Start, WriteIdentity};
 use crate::RedisStore;
-use crate::connection::reply::corrupt;
-use crate::connection::{Connection, ScriptCall, server_checks};
+use crate::connection::reply::{array_of, corrupt, number, optional_string};
+use crate::connection::{Connection, ScriptCall, server_checks, store_error};
 use crate::schema::keys::Keys;
 use crate::schema::texts::StampText;
 use crate::scripts::arguments::{Digits, Key};
+
+/// The fields that [`parse`] takes. The caller's field `appended.<n>` follows them.
+const FIELDS: [&str; 8] = ["identity", "age_s", "appends", "aged_ms", "replaces", "lost", "jumped_to", "is_jumping"];
 
 /// A partition as it was read.
 pub struct Reading {
@@ -22,7 +29,6 @@ pub struct Reading {
     pub found: Found,
     /// When a process last used its data, in Unix milliseconds.
     pub used_ms: Option<u64>,
-    pub is_age_due: bool,
     pub appends: Appends,
     /// Identifies a jump of its numbers that has not ended.
     pub jump: Option<u64>,
@@ -43,6 +49,11 @@ pub enum Change {
 }
 
 impl Reading {
+    /// Whether the age has not risen in this second of its server. Without that time, the script that raises it decides.
+    pub fn is_age_due(&self, now_s: Option<u64>) -> bool {
+        self.used_ms.zip(now_s).is_none_or(|(used_ms, now_s)| used_ms / 1000 != now_s)
+    }
+
     fn has_all_of(&self, seen: Seen) -> bool {
         let expected = seen.known.stamp;
         let is_as_old = |stamp: Stamp| stamp.identity == expected.identity && stamp.age_s >= expected.age_s;
@@ -70,6 +81,25 @@ impl RedisStore {
             }));
         }
         join_all(reads).await.into_iter().flatten().flatten().collect()
+    }
+
+    /// The Unix time in seconds of each partition's server, as far as the servers tell it.
+    pub(super) async fn read_clocks(&self) -> BTreeMap<Partition, u64> {
+        let hashes = self.keys.all_partitions(self.partitions);
+        let partition_of: BTreeMap<&str, Partition> =
+            hashes.iter().map(String::as_str).zip((0..self.partitions).map(Partition)).collect();
+        let read = async |connection: &mut Connection| {
+            let nodes = connection.by_primary(&hashes);
+            let reads: Vec<_> = nodes.iter().map(|(_, hashes)| read_clock(connection.clone(), hashes[0])).collect();
+            let mut clocks = BTreeMap::new();
+            for ((_, hashes), now_s) in nodes.iter().zip(join_all(reads).await) {
+                if let Some(now_s) = now_s {
+                    clocks.extend(hashes.iter().map(|hash| (partition_of[hash], now_s)));
+                }
+            }
+            Ok(clocks)
+        };
+        self.connections.with_connection(read).await.unwrap_or_default()
     }
 
     pub(crate) async fn change_identities(&self, changes: &[(Partition, Change)]) -> Result<()> {
@@ -115,49 +145,59 @@ pub async fn read(
     partitions: &[Partition],
     known: &Identities,
 ) -> Result<Vec<Reading>> {
-    let keys_of = |partition: &Partition| PartitionKeys {
-        key: Key(keys.partition(*partition)),
-        workspaces: (!known.has_had_workspace()).then(|| Key(keys.of_partition(*partition, "workspaces"))),
-    };
-    let read =
-        ReadIdentity { partitions: partitions.iter().map(keys_of).collect(), own_field: known.own_field.clone() };
-    let replies = partitions.iter().zip(ScriptCall::new(&read).run(connection).await?);
-    Ok(replies.filter_map(|(partition, reply)| parse(*partition, reply?).ok()).collect())
+    let looks_for_workspaces = !known.has_had_workspace();
+    let hashes: Vec<String> = partitions.iter().map(|partition| keys.partition(*partition)).collect();
+    let Some((primary, _)) = connection.by_primary(&hashes).pop() else { return Ok(Vec::new()) };
+    let mut commands = Pipeline::new();
+    for (partition, hash) in partitions.iter().zip(&hashes) {
+        commands.cmd("HMGET").arg(hash).arg(&FIELDS).arg(&known.own_field);
+        if looks_for_workspaces {
+            commands.cmd("EXISTS").arg(keys.of_partition(*partition, "workspaces"));
+        }
+    }
+    let mut replies = connection.send_all_to(&primary, commands).await.map_err(store_error)?.into_iter();
+    let mut next_reply = || replies.next().ok_or_else(|| corrupt("a pipeline"))?.map_err(store_error);
+    let mut readings = Vec::new();
+    for partition in partitions {
+        let fields = next_reply();
+        let has_workspace = looks_for_workspaces && number(next_reply()?)? > 0;
+        match fields.and_then(|fields| parse(*partition, fields, has_workspace)) {
+            Err(StoreError::Refused(_)) => {}
+            reading => readings.push(reading?),
+        }
+    }
+    Ok(readings)
 }
 
-fn parse(partition: Partition, reply: IdentityReply) -> Result<Reading> {
-    let IdentityReply {
-        identity,
-        age_s,
-        appends,
-        aged_ms,
-        replaces,
-        mark,
-        is_age_due,
-        own_appends,
-        jump,
-        has_workspace,
-    } = reply;
+/// The Unix time in seconds of the server that has a key. A proxy may refuse the command.
+async fn read_clock(mut connection: Connection, key: &str) -> Option<u64> {
+    let [seconds, _] = array_of(connection.send_to(key, redis::cmd("TIME")).await.ok()?).ok()?;
+    number(seconds).ok()
+}
+
+fn parse(partition: Partition, fields: Value, has_workspace: bool) -> Result<Reading> {
+    let [identity, age_s, appends, aged_ms, replaces, mark, jumped_to, is_jumping, appended] = array_of(fields)?;
     let invalid = || corrupt("the identity of a partition");
-    let optional_number =
-        |text: Option<String>| text.map(|text| text.parse::<u64>().map_err(|_| invalid())).transpose();
-    let age_s = optional_number(age_s)?.unwrap_or(0);
-    let appends = optional_number(appends)?.unwrap_or(0);
+    let optional_number = |field: Value| (field != Value::Nil).then(|| number(field)).transpose();
+    let age_s = number(age_s)?;
+    let appends = number(appends)?;
     let stamp = optional_number(identity)?.map(|identity| Stamp { identity, age_s, appends });
+    let replaces = optional_string(replaces)?.unwrap_or_default();
     let replaces = replaces.split_whitespace().filter_map(|identity| identity.parse().ok()).collect();
+    let jumped_to = optional_number(jumped_to)?;
+    let own_appends = number(appended)?.max(jumped_to.unwrap_or(0));
     let parse_mark = |text: String| {
         let StampText { identity, age_s, appends } = StampText::parse(&text)?;
         Some(Stamp { identity: identity.parse().ok()?, age_s, appends })
     };
-    let mark = mark.map(|text| parse_mark(text).ok_or_else(invalid)).transpose()?;
+    let mark = optional_string(mark)?.map(|text| parse_mark(text).ok_or_else(invalid)).transpose()?;
     let found = Found { stamp, replaces, mark };
     Ok(Reading {
         partition,
         found,
         used_ms: optional_number(aged_ms)?,
-        is_age_due,
         appends: Appends { all: appends, own: own_appends },
-        jump: optional_number(jump)?,
+        jump: if is_jumping == Value::Nil { None } else { jumped_to },
         has_workspace,
     })
 }
