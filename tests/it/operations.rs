@@ -3,6 +3,7 @@
 mod clock_steps;
 pub mod damage;
 pub mod formats;
+mod many_processes;
 mod observability;
 mod readiness;
 pub mod roles;

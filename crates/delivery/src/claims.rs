@@ -16,7 +16,8 @@ use crate::components::Components;
 use crate::partition_reads;
 use crate::worker::WorkerContext;
 
-/// A lane in another deliverer's partition is claimed only when it has been due for longer than this.
+/// A lane in another deliverer's partition is claimed only when it has been due for longer than this. A poll that finds
+/// such a lane in any partition calls for help.
 const OVERDUE_AFTER: Duration = Duration::from_millis(200);
 
 /// How often a claim is tried before its lanes are left to the next poll.
@@ -43,17 +44,14 @@ pub struct PollResult {
     pub polled_at_ms: Vec<(Partition, u64)>,
     /// Where more lanes may be due than the limit allowed to return.
     pub truncated: Vec<(Partition, Pool)>,
-    /// Whether all partitions were asked, and the store has answered.
-    pub covers_store: bool,
+    /// Whether the store has answered for some partition.
+    pub is_answered: bool,
     /// The partitions that were skipped, because they are damaged or their node is down.
     pub failed: BTreeSet<Partition>,
 }
 
 /// Polls for due lanes. In partitions of other deliverers, it returns only lanes that are overdue.
 pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult {
-    if queries.is_empty() {
-        return PollResult::default();
-    }
     let Components { store, telemetry, .. } = &context.components;
     let omissions = Omissions::new(telemetry, "poll");
     let due = |queries| store.due(queries);
@@ -69,7 +67,10 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     let late_ms = replies.iter().flat_map(|(_, replies)| replies).flatten().map(|due| due.late_ms).max().unwrap_or(0);
     context.delays.record_poll(Duration::from_millis(late_ms));
     let overdue_after = millis(OVERDUE_AFTER);
-    let mut result = PollResult { covers_store, ..PollResult::default() };
+    if late_ms > overdue_after {
+        context.members.call_for_help(store);
+    }
+    let mut result = PollResult { is_answered: true, ..PollResult::default() };
     result.failed.extend(queries.iter().map(|query| query.partition));
     let replies = replies.into_iter().flat_map(|(queries, replies)| queries.iter().zip(replies));
     for (&DueQuery { partition, pool, limit }, due) in replies {

@@ -5,19 +5,31 @@
 //!
 //! Ownership only decides which deliverer polls a partition and is woken for its lanes. Leases alone decide which one
 //! works on a lane.
+//!
+//! The member with the second highest score is the partition's *deputy*. It polls the partition too, in case the owner is
+//! dead or stuck, and it becomes the owner when that one leaves. So the polls of an idle store do not grow with the number
+//! of members. A member that finds work waiting *calls for help*, and all members then poll all partitions for a while.
+//! The call is a ready notification without lanes. Earlier releases ignore it, and always poll all partitions.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use recadero_core::ids::{Partition, fnv1a};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::store::{Store, StoreError};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 /// How often a deliverer sends a heartbeat. The store considers it dead after three missed ones.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
+
+/// How long a member polls all partitions after a call for help.
+const HELP_FOR: Duration = Duration::from_secs(5);
+
+/// The shortest time between two calls for help. A member that has heard one does not repeat it within this time either.
+const CALL_PAUSE_MIN: Duration = Duration::from_secs(3);
 
 /// The live deliverers, as of the last heartbeat that the store answered.
 pub struct Members {
@@ -29,6 +41,8 @@ pub struct Members {
     ownership: RwLock<Ownership>,
     /// Why the store refuses this deliverer's polls, if it does.
     poll_refusal: RwLock<Option<String>>,
+    /// When this process last made or heard a call for help.
+    called_at: Mutex<Option<Instant>>,
 }
 
 // The library promises unwind safety, which a lock of `parking_lot` does not imply.
@@ -45,6 +59,7 @@ impl Members {
             partitions,
             ownership,
             poll_refusal: RwLock::default(),
+            called_at: Mutex::default(),
         })
     }
 
@@ -63,6 +78,46 @@ impl Members {
         let Some(own_name) = &self.own_name else { return false };
         let ownership = self.ownership.read();
         ownership.owner(partition).is_none_or(|owner| owner == own_name)
+    }
+
+    /// Whether this process has to poll a partition every second. One that is not a member polls all.
+    #[doc(hidden)]
+    pub fn polls(&self, partition: Partition) -> bool {
+        let Some(own_name) = self.own_name() else { return true };
+        if self.called_at.lock().is_some_and(|at| at.elapsed() < HELP_FOR) {
+            return true;
+        }
+        let ownership = self.ownership.read();
+        if !ownership.alive.iter().any(|name| name == own_name) {
+            return true;
+        }
+        let is_in_charge =
+            |partition| ownership.owner(partition) == Some(own_name) || ownership.deputy(partition) == Some(own_name);
+        // A member without partitions polls the first, because its polls also show that it works and reaches the store.
+        is_in_charge(partition) || partition.0 == 0 && !(0..self.partitions).map(Partition).any(is_in_charge)
+    }
+
+    /// Asks all members to poll all partitions, because work waits for longer than it should. It never waits.
+    #[doc(hidden)]
+    pub fn call_for_help(&self, store: &Arc<dyn Store>) {
+        let mut called_at = self.called_at.lock();
+        if self.own_name.is_none() || called_at.is_some_and(|at| at.elapsed() < CALL_PAUSE_MIN) {
+            return;
+        }
+        *called_at = Some(Instant::now());
+        drop(called_at);
+        for member in self.others() {
+            let store = store.clone();
+            tokio::spawn(async move {
+                // If the call is lost, owners and deputies still do the work.
+                let _ = store.notify_ready(&member, &[]).await;
+            });
+        }
+    }
+
+    /// Records that another member has called for help.
+    pub(crate) fn record_call_for_help(&self) {
+        *self.called_at.lock() = Some(Instant::now());
     }
 
     /// Removes this process from the members. Others take over its partitions while it finishes its attempts.
@@ -111,7 +166,7 @@ impl Members {
         *self.poll_refusal.write() = detail;
     }
 
-    fn update(&self, alive: Vec<String>) {
+    pub(crate) fn update(&self, alive: Vec<String>) {
         let mut ownership = self.ownership.write();
         if ownership.alive != alive {
             tracing::info!(deliverers = alive.len(), "live deliverers changed");
@@ -151,20 +206,32 @@ impl Members {
     }
 }
 
-/// The owner of each partition. It is computed only when the members change, because it is looked up several times for
-/// each event.
+/// The owner and the deputy of each partition. They are computed only when the members change, because the owner is looked
+/// up several times for each event.
 struct Ownership {
     alive: Vec<String>,
     /// For each partition, the index of its owner in `alive`. Empty if no deliverer is alive.
     owners: Vec<usize>,
+    /// The same for the deputies. Empty unless two deliverers are alive.
+    deputies: Vec<usize>,
 }
 
 impl Ownership {
     fn new(alive: Vec<String>, partitions: u16) -> Self {
         let score = |member: usize, partition: u16| fnv1a(format!("{} {partition}", alive[member]).as_bytes());
-        let owner = |partition| (0..alive.len()).max_by_key(|&member| (score(member, partition), &alive[member]));
-        let owners = (0..partitions).filter_map(owner).collect();
-        Self { alive, owners }
+        let mut owners = Vec::new();
+        let mut deputies = Vec::new();
+        for partition in 0..partitions {
+            let mut ranked: Vec<usize> = (0..alive.len()).collect();
+            ranked.sort_by_cached_key(|&member| (score(member, partition), &alive[member]));
+            owners.extend(ranked.pop());
+            deputies.extend(ranked.pop());
+        }
+        Self { alive, owners, deputies }
+    }
+
+    fn deputy(&self, partition: Partition) -> Option<&str> {
+        self.deputies.get(usize::from(partition.0)).map(|&member| self.alive[member].as_str())
     }
 
     fn owner(&self, partition: Partition) -> Option<&str> {
@@ -194,6 +261,45 @@ mod tests {
         }
         assert!(shares.iter().all(|share| *share >= 8), "{shares:?}");
         assert_eq!(moved, shares[2]);
+    }
+
+    #[test]
+    fn the_deputy_of_a_partition_becomes_its_owner() {
+        let eight = Ownership::new(names(8), 64);
+        for partition in (0..64).map(Partition) {
+            let mut others = names(8);
+            others.retain(|name| Some(name.as_str()) != eight.owner(partition));
+            assert_eq!(Ownership::new(others, 64).owner(partition), eight.deputy(partition));
+        }
+    }
+
+    /// The partitions that a process polls while these members are alive.
+    fn polled(own_name: Option<&str>, alive: Vec<String>, partitions: u16) -> Vec<u16> {
+        let members = Members::new(own_name.map(str::to_owned), partitions);
+        members.update(alive);
+        (0..partitions).filter(|number| members.polls(Partition(*number))).collect()
+    }
+
+    #[test]
+    fn two_members_poll_each_partition_however_many_there_are() {
+        for count in [2, 3, 8] {
+            let mut pollers = [0; 64];
+            for number in names(count).iter().flat_map(|name| polled(Some(name), names(count), 64)) {
+                pollers[usize::from(number)] += 1;
+            }
+            assert_eq!(pollers, [2; 64], "{count} members");
+        }
+    }
+
+    #[test]
+    fn a_process_that_is_no_member_polls_all_partitions() {
+        assert_eq!(polled(None, names(8), 4), [0, 1, 2, 3]);
+        assert_eq!(polled(Some("aside"), names(8), 4), [0, 1, 2, 3]);
+    }
+
+    #[test]
+    fn every_member_polls_some_partition() {
+        assert!(names(8).iter().all(|name| !polled(Some(name), names(8), 2).is_empty()));
     }
 
     #[test]

@@ -8,6 +8,7 @@
 //! attempt is the oldest (`docs/design.md#one-lease-per-lane`).
 
 mod lanes;
+mod poll_plan;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -35,6 +36,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use self::lanes::{LaneState, Lanes, PendingWake, Worker};
+use self::poll_plan::PollPlan;
 use self::timers::Timers;
 pub use self::waker::Waker;
 use crate::batches::BatchBudget;
@@ -66,9 +68,6 @@ const RESERVATION_CHECK_EVERY: Duration = Duration::from_millis(10);
 
 /// The maximum number of notifications in the channel to the scheduler. Any others are lost, and polls find the lanes.
 const READY_NOTIFICATIONS_MAX: usize = 4096;
-
-/// One in this many polls includes the partitions of other deliverers.
-const POLL_OTHERS_EVERY: u32 = 2;
 
 /// The minimum and maximum number of lanes that a poll returns for one partition and pool. The minimum applies when
 /// there are no free permits, and is enough to see which other workspaces have lanes that are due.
@@ -118,7 +117,7 @@ pub struct Scheduler {
     last_worker_number: u64,
     is_polling: bool,
     store_availability: StoreAvailability,
-    poll_count: u32,
+    poll_plan: PollPlan,
     /// The number of lanes of each pool in claims that have not returned.
     claiming: PerPool<usize>,
     tasks: TaskTracker,
@@ -182,7 +181,7 @@ impl Scheduler {
             last_worker_number: 0,
             is_polling: false,
             store_availability: StoreAvailability::default(),
-            poll_count: 0,
+            poll_plan: PollPlan::default(),
             claiming: PerPool::default(),
             tasks: TaskTracker::new(),
             ready_notifications,
@@ -425,13 +424,15 @@ impl Scheduler {
         if self.is_polling {
             return;
         }
-        self.poll_count = self.poll_count.wrapping_add(1);
-        let includes_others = self.poll_count.is_multiple_of(POLL_OTHERS_EVERY);
-        let partitions = (0..self.context.partitions).map(Partition);
-        let targets = partitions
-            .filter(|partition| includes_others || self.context.members.is_mine(*partition))
-            .flat_map(|partition| [(partition, Pool::Healthy), (partition, Pool::Suspect)])
-            .collect();
+        let poll = self.poll_plan.next_poll(&self.context.members, self.context.partitions);
+        if poll.asked.is_empty() {
+            return;
+        }
+        // Their nodes may be down unnoticed, so takeovers there wait as they do after a failure.
+        for partition in poll.unobserved(|partition| self.context.components.store.call_group(partition)) {
+            self.store_availability.record_failure(partition, self.now());
+        }
+        let targets = poll.asked.into_iter().flat_map(|it| [(it, Pool::Healthy), (it, Pool::Suspect)]).collect();
         self.start_poll(targets);
     }
 
@@ -443,8 +444,11 @@ impl Scheduler {
 
     fn handle_poll(&mut self, result: PollResult) {
         self.is_polling = false;
-        if result.covers_store {
+        if result.is_answered {
             self.store_availability.record_reply(self.now());
+        }
+        if !result.is_answered || !result.failed.is_empty() {
+            self.poll_plan.record_failure();
         }
         for partition in result.failed {
             self.store_availability.record_failure(partition, self.now());

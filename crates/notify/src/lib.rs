@@ -24,6 +24,8 @@ mod channel_backoff;
 pub mod mail;
 pub mod outcome;
 mod owner_pace;
+#[doc(hidden)]
+pub mod share;
 pub mod smtp;
 pub mod urls;
 
@@ -43,10 +45,11 @@ use recadero_core::reporting::notice::{Channel, Notice};
 use recadero_core::store::notice_status::NoticeStatus;
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NOTICE_PAUSE_MAX, NoticeResult};
 use recadero_core::store::{Store, StoreError, notice_status};
+use share::{Everything, Share};
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
 
-/// The pause between two polls of all partitions.
+/// The pause between two polls of a partition.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The number of partitions that are polled in parallel.
@@ -176,6 +179,19 @@ pub async fn run(
     telemetry: Telemetry,
     stop: CancellationToken,
 ) {
+    run_with_share(partitions, &Everything, store, channels, telemetry, stop).await;
+}
+
+/// Like [`run`], but leaves the partitions outside its share to other notifiers.
+#[doc(hidden)]
+pub async fn run_with_share(
+    partitions: u16,
+    share: &dyn Share,
+    store: Arc<dyn Store>,
+    channels: NotificationChannels,
+    telemetry: Telemetry,
+    stop: CancellationToken,
+) {
     let notifier = Notifier {
         store,
         channels,
@@ -189,12 +205,19 @@ pub async fn run(
     let due: Vec<Notify> = (0..partitions).map(|_| Notify::new()).collect();
     let send_until_stopped = async |(partition, due): (u16, &Notify)| {
         while stop.run_until_cancelled(due.notified()).await.is_some() {
-            let _permit = permits.acquire().await;
-            notifier.poll(Partition(partition)).await;
+            let sending = async {
+                let _permit = permits.acquire().await;
+                notifier.poll(Partition(partition)).await;
+            };
+            tokio::select! {
+                biased;
+                () = sending => {}
+                () = keep_calling_for_help(share) => {}
+            }
         }
     };
     let watch_until_stopped = async |group: Vec<Partition>| {
-        while let Some(found) = stop.run_until_cancelled(notifier.worth_a_poll(&group)).await {
+        while let Some(found) = stop.run_until_cancelled(notifier.worth_a_poll(&group, share)).await {
             found.into_iter().for_each(|partition| due[usize::from(partition.0)].notify_one());
             stop.run_until_cancelled(tokio::time::sleep(POLL_INTERVAL)).await;
         }
@@ -207,6 +230,14 @@ pub async fn run(
     futures_util::future::join(watches, join_all((0..partitions).zip(&due).map(send_until_stopped))).await;
 }
 
+/// Runs while a notifier is busy with a partition, whose further notices it cannot send meanwhile. It never returns.
+async fn keep_calling_for_help(share: &dyn Share) {
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        share.call_for_help();
+    }
+}
+
 struct Notifier {
     store: Arc<dyn Store>,
     channels: NotificationChannels,
@@ -217,15 +248,16 @@ struct Notifier {
 }
 
 impl Notifier {
-    /// The partitions of a call group in which notices may be due.
-    async fn worth_a_poll(&self, group: &[Partition]) -> Vec<Partition> {
+    /// The partitions of a call group that are in the share, and in which notices may be due.
+    async fn worth_a_poll(&self, group: &[Partition], share: &dyn Share) -> Vec<Partition> {
+        let polled: Vec<Partition> = group.iter().copied().filter(|partition| share.polls(*partition)).collect();
         // The question would cost as much as the poll.
-        if group.len() == 1 {
-            return group.to_vec();
+        if polled.len() <= 1 {
+            return polled;
         }
-        match self.store.with_due_notices(group).await {
+        match self.store.with_due_notices(&polled).await {
             // A damaged partition must not silence the others.
-            Err(StoreError::Refused(_)) => group.to_vec(),
+            Err(StoreError::Refused(_)) => polled,
             found => found.unwrap_or_default(),
         }
     }

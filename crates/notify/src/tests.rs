@@ -255,3 +255,36 @@ fn retry_delays_grow_and_an_e_mail_is_given_up_after_a_day() {
     assert_eq!(retry_delay(Channel::Mail, 200), None);
     assert_eq!(retry_delay(Channel::Amqp, 200), Some(RETRY_DELAY_MAX), "a message to RabbitMQ is never given up");
 }
+
+/// One of several partitions. It counts the calls for help.
+struct OnePartition(Partition, Mutex<usize>);
+
+impl Share for OnePartition {
+    fn polls(&self, partition: Partition) -> bool {
+        partition == self.0
+    }
+
+    fn call_for_help(&self) {
+        *self.1.lock() += 1;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_notifier_sends_the_notices_of_its_share_and_calls_for_help_while_one_is_slow() {
+    for (send_ms, calls) in [(500, 0), (3_500, 3)] {
+        let store = MemoryStore::new(Policy::default(), 64, Clock::new(Virtual(Instant::now())));
+        disable_endpoints(&store, "acme", 0..1).await;
+        disable_endpoints(&store, "other", 1..2).await;
+        let share = OnePartition(Partition::of(&WorkspaceId::trusted("acme"), 64), Mutex::default());
+        let channel = SlowChannel::new(Duration::from_millis(send_ms));
+        let channels = NotificationChannels { amqp: Some(channel.clone()), ..NotificationChannels::default() };
+        let stop = CancellationToken::new();
+        let running = run_with_share(64, &share, Arc::new(store), channels, Telemetry::default(), stop.clone());
+        tokio::join!(running, async {
+            sleep(Duration::from_secs(60)).await;
+            stop.cancel();
+        });
+        assert_eq!(channel.sent_counts(), [1], "the other partition is left to others");
+        assert_eq!(*share.1.lock(), calls);
+    }
+}

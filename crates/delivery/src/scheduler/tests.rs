@@ -1,6 +1,7 @@
 //! Tests of reservations, and of the leases that an append takes with them.
 
 mod busy_lanes;
+mod many_deliverers;
 mod quiet_lanes;
 mod turns;
 

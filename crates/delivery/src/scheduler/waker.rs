@@ -62,6 +62,7 @@ impl Waker {
                         lanes = ready_notifications.recv() => lanes,
                     };
                     match lanes {
+                        Some(lanes) if lanes.is_empty() => self.context.members.record_call_for_help(),
                         Some(lanes) => self.notify_ready(lanes),
                         None => break,
                     }
