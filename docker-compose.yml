@@ -32,7 +32,8 @@ services:
     volumes:
       - ./deploy/rabbitmq/rabbitmq.conf:/etc/rabbitmq/rabbitmq.conf:ro
       - ./deploy/rabbitmq/enabled_plugins:/etc/rabbitmq/enabled_plugins:ro
-      - ./deploy/rabbitmq/definitions:/etc/rabbitmq/definitions:ro
+      - ./deploy/compose/rabbitmq/trial.conf:/etc/rabbitmq/conf.d/20-trial.conf:ro
+      - ./deploy/compose/rabbitmq/definitions:/etc/rabbitmq/definitions:ro
       - rabbitmq:/var/lib/rabbitmq
     ports: ["127.0.0.1:5672:5672", "127.0.0.1:15672:15672"]
     healthcheck:

@@ -22,7 +22,7 @@ from pathlib import Path
 
 import yaml
 
-from project import ALERTS, TOP, load, read
+from project import ALERTS, TOP, load
 
 PATIENCE_SECONDS = 180
 BINARY = os.environ.get("RECADERO_BINARY", str(TOP / "target/debug/recadero"))
@@ -45,6 +45,12 @@ def free_port():
         RESERVED.append(reservation)
         return port
     raise RuntimeError("no free port")
+
+
+def mounted(service, directory):
+    """Returns what the Compose file mounts in a directory of a service, by its path in that directory."""
+    volumes = (volume.split(":") for volume in COMPOSE[service]["volumes"])
+    return {target.removeprefix(directory): TOP / source for source, target, *_ in volumes if target.startswith(directory)}
 
 
 def get(url, **headers):
@@ -106,8 +112,8 @@ class Site:
     # Files of rules and scrape configurations for Prometheus, in addition to those of the Compose file.
     more_rules = ()
     more_jobs = ()
-    # Definitions that RabbitMQ loads, more options of Redis, and those of redis-cli.
-    definitions = TOP / "deploy/rabbitmq/definitions"
+    # RabbitMQ's files by their paths in /etc/rabbitmq, more options of Redis, and those of redis-cli.
+    rabbitmq_files = mounted("rabbitmq", "/etc/rabbitmq/")
     redis_options = ()
     redis_login = ()
 
@@ -155,34 +161,41 @@ class Site:
             self.processes.pop(name).end()
         self.processes[name] = Process(name, *command, environment=environment)
 
-    def start_rabbitmq(self):
+    def start_rabbitmq(self, *variables):
+        """Starts RabbitMQ. `variables`, as NAME=VALUE, override those of its environment."""
         # As in tests/it/rig/rabbit.sh.
         if prefix := os.environ.get("RECADERO_TEST_RABBITMQ"):
             server, path = f"{prefix}/lib/rabbitmq/sbin/rabbitmq-server", f"{prefix}/lib/erlang/bin:{os.environ['PATH']}"
         else:
             server, path = "/usr/lib/rabbitmq/bin/rabbitmq-server", os.environ["PATH"]
             server = server if os.access(server, os.X_OK) else shutil.which("rabbitmq-server")
-        directory = self.etc
-        (directory / "rabbitmq.conf").write_text(
-            read("deploy/rabbitmq/rabbitmq.conf").replace("/etc/rabbitmq/definitions", str(self.definitions))
-            + f"listeners.tcp.1 = 127.0.0.1:{self.ports['amqp']}\n"
+        directory = self.etc / "rabbitmq"
+        shutil.rmtree(directory, ignore_errors=True)
+        (directory / "conf.d").mkdir(parents=True)
+        for name, source in self.rabbitmq_files.items():
+            if source.is_dir():
+                shutil.copytree(source, directory / name)
+            else:
+                (directory / name).write_text(source.read_text().replace("/etc/rabbitmq", str(directory)))
+        (directory / "conf.d/90-ports.conf").write_text(
+            f"listeners.tcp.1 = 127.0.0.1:{self.ports['amqp']}\n"
             + f"management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = {self.ports['management']}\n"
             + f"prometheus.tcp.ip = 127.0.0.1\nprometheus.tcp.port = {self.ports['queue_metrics']}\n"
         )
-        shutil.copy(TOP / "deploy/rabbitmq/enabled_plugins", directory / "enabled_plugins")
         (directory / "env.conf").touch()
         self.run(
             "rabbitmq", "env", "-i", f"PATH={path}", "HOME=DIR", "LANG=C.UTF-8", "ERL_FLAGS=-start_epmd false",
             "RABBITMQ_NODENAME=ops@localhost",
             f"RABBITMQ_CONF_ENV_FILE={directory}/env.conf",
             f"RABBITMQ_CONFIG_FILE={directory}/rabbitmq.conf",
+            f"RABBITMQ_CONFIG_FILES={directory}/conf.d/*.conf",
             f"RABBITMQ_ENABLED_PLUGINS_FILE={directory}/enabled_plugins",
             "RABBITMQ_ADVANCED_CONFIG_FILE=DIR/advanced.config", "RABBITMQ_GENERATED_CONFIG_DIR=DIR/generated",
             "RABBITMQ_MNESIA_BASE=DIR/data", "RABBITMQ_LOG_BASE=DIR/logs", "RABBITMQ_PID_FILE=DIR/pid",
             "RABBITMQ_ALLOW_INPUT=1",
             # No Erlang distribution port and no epmd, as in tests/it/rig/rabbit.sh.
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+S 1:1 -sname ops@localhost -dist_listen false -start_epmd false -erl_epmd_port 1",
-            server, "-noinput",
+            *variables, server, "-noinput",
         )
 
     def start_redis(self, name="redis", directory="DIR", *more):

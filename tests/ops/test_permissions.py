@@ -16,7 +16,7 @@ WITHOUT_SERVERS = {"dev", "listen", "openapi", "asyncapi", "completions", "man",
 
 
 class Restricted(Site):
-    definitions = TOP / "deploy/rabbitmq/users.json"
+    rabbitmq_files = Site.rabbitmq_files | {"definitions": TOP / "deploy/rabbitmq/users.json"}
     redis_options = ("--include", TOP / "deploy/redis/users.conf")
     redis_login = ("--no-auth-warning", "--pass", re.search(r"user default on >(\S+)", USERS)[1])
 
