@@ -16,13 +16,13 @@ const PAGE_BYTES_MAX = 200_000;
 /** The window widths at which no page may scroll horizontally. */
 const WIDTHS = [1440, 1280, 1024, 768, 360];
 
-/** Starts a browser without a profile, cookies or background requests. */
-function launch() {
+/** Starts a browser without a profile, cookies or background requests. `more` are further arguments. */
+function launch(more = []) {
     return chromium.launch({
         executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
         args: [
             "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-            "--disable-component-update", "--disable-sync",
+            "--disable-component-update", "--disable-sync", ...more,
         ],
     });
 }

@@ -18,8 +18,8 @@ class Service {
      * Starts `recadero dev --fast`. It retries after 1, 2 and 3 seconds, allows 30 failed attempts in two minutes, and
      * times out after half a second.
      */
-    static async dev() {
-        const dev = new Process("dev", [BINARY, "dev", "--fast", "--http-addr", "127.0.0.1:0"]);
+    static async dev(binary = BINARY) {
+        const dev = new Process("dev", [binary, "dev", "--fast", "--http-addr", "127.0.0.1:0"]);
         const [, token, url] = await dev.waitForOutput(/list the endpoints: .*Bearer (\S+)' (http:\/\/[^/]+)\//);
         return new Service(url, token, [dev]);
     }
@@ -33,8 +33,8 @@ class Service {
     }
 
     /** Starts `recadero serve`. `variables` are additional environment variables, and `ofRedis` those of Redis. */
-    static async serve(variables = {}, ofRedis = {}) {
-        const [amqpPort, redisPort, httpPort, opsPort] = await freePorts(4);
+    static async serve(variables = {}, ofRedis = {}, binary = BINARY) {
+        const [amqpPort, redisPort] = await freePorts(2);
         const rabbit = new Process("rabbit", ["sh", path.join(TOP, "tests/it/rig/rabbit.sh"), "DIR", amqpPort, 0]);
         const redis = new Process("redis", [
             "redis-server", "--bind", "127.0.0.1", "--port", redisPort, "--dir", "DIR", "--save", "",
@@ -42,9 +42,19 @@ class Service {
         ], ofRedis);
         await redis.waitForOutput(/Ready to accept connections/);
         await rabbit.waitForOutput(/Server startup complete/);
-        const serve = new Process("serve", [BINARY, "serve"], {
+        const service = await Service.join(binary, {
             RECADERO_AMQP_URL: `amqp://guest:guest@127.0.0.1:${amqpPort}/%2f`,
             RECADERO_REDIS_URL: `redis://127.0.0.1:${redisPort}`,
+            ...variables,
+        });
+        service.processes.push(redis, rabbit);
+        return service;
+    }
+
+    /** Starts `recadero serve` on the servers that `variables` name, such as those of another service. */
+    static async join(binary, variables) {
+        const [httpPort, opsPort] = await freePorts(2);
+        const serve = new Process("serve", [binary, "serve"], {
             RECADERO_HTTP_ADDR: `127.0.0.1:${httpPort}`,
             RECADERO_PUBLIC_URL: `http://127.0.0.1:${httpPort}`,
             RECADERO_OPS_ADDR: `127.0.0.1:${opsPort}`,
@@ -55,8 +65,9 @@ class Service {
             RECADERO_LOG_FORMAT: "text",
             ...variables,
         });
-        const service = new Service(`http://127.0.0.1:${httpPort}`, ADMIN_TOKEN, [serve, redis, rabbit]);
-        service.amqpUrl = `amqp://guest:guest@127.0.0.1:${amqpPort}/%2f`;
+        const service = new Service(`http://127.0.0.1:${httpPort}`, ADMIN_TOKEN, [serve]);
+        service.variables = variables;
+        service.amqpUrl = variables.RECADERO_AMQP_URL;
         await until("serve to be ready", async () => (await fetch(`http://127.0.0.1:${opsPort}/readyz`)).ok);
         return service;
     }
