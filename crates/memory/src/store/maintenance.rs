@@ -195,6 +195,7 @@ fn expire(endpoint: &mut EndpointState, retention: Retention, operation: &mut Op
         !is_retried && !lane.is_leased(now_ms)
     };
     endpoint.drop_events(DropReason::BacklogAge, operation, is_expired, may_head_expire);
+    operation.ready.retain(|lane| !endpoint.lanes.get(lane).is_some_and(Lane::is_idle));
     endpoint.expire_dropped(now_ms, millis(policy.limits.dropped_retention));
     endpoint.warn_of_expiring_drops(operation);
     let log_age_ms = millis(retention.log_age(policy.limits.log_age));

@@ -190,4 +190,5 @@ endpoints = intact
 save_and_release()
 return maintain_reply{
   has_more = rest == 0, now_ms = now_text, ready = ready_lanes, visits = results, has_shortened_waits = clock.has_shortened_waits,
+  emptied = emptied_lanes,
 }

@@ -136,6 +136,8 @@ replies! {
         /// One for each endpoint of the frame.
         visits: Vec<VisitReply>,
         has_shortened_waits: bool,
+        /// The lanes whose last event has expired.
+        emptied: Vec<LaneId>,
     }
 
     struct VisitReply {

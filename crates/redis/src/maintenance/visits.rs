@@ -150,6 +150,7 @@ impl RedisStore {
             };
             step.has_shortened_waits |= reply.has_shortened_waits;
             step.ready.extend(reply.ready);
+            step.ready.retain(|lane| !reply.emptied.contains(lane));
             last = MaintenanceStep::default();
             for (&(path, _), VisitReply { dropped: count, state }) in endpoints.iter().zip(reply.visits) {
                 let (workspace, endpoint) = path;

@@ -28,6 +28,7 @@ promises! {
     events_dropped_by_the_byte_limit_cannot_be_resent,
     maintenance_drops_events_beyond_the_age_limit,
     one_round_of_maintenance_expires_a_long_backlog_in_several_lane_generations,
+    a_lane_whose_events_have_all_expired_is_not_reported_as_ready,
     the_age_limit_drops_no_event_that_is_leased_or_retried,
     the_dropped_list_keeps_the_newest_events,
     dropped_events_are_kept_for_their_retention,
@@ -183,6 +184,19 @@ async fn one_round_of_maintenance_expires_a_long_backlog_in_several_lane_generat
     assert_eq!(Duration::from_millis(round.oldest_ms), MINUTE);
     assert_eq!(round.memory.len(), 1, "the endpoint is measured");
     assert_eq!(fixture.deliver_all().await, ["young"]);
+}
+
+async fn a_lane_whose_events_have_all_expired_is_not_reported_as_ready(open: &Open) {
+    let fixture = fixture_with_limits(open, |limits| limits.backlog_age = HOUR).await;
+    fixture.publish(&["first"]).await;
+    fixture.change_lanes("ep_a", 2).await;
+    for number in 0..500 {
+        fixture.publish_for_contact(&number.to_string(), number).await;
+    }
+    fixture.advance(MINUTE);
+    fixture.publish_for_contact("young", 1).await;
+    fixture.advance(59 * MINUTE);
+    assert_eq!(fixture.run_maintenance().await.ready, [lane_of("w", "ep_a", 2, 1)]);
 }
 
 async fn the_age_limit_drops_no_event_that_is_leased_or_retried(open: &Open) {
