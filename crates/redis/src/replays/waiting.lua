@@ -4,7 +4,7 @@
 --@include lanes/seek
 --@records resent_copy
 
--- Returns the resent events with this id that still wait, each with `seq`, `lane` and `position`.
+-- Returns the resent events with this id that still wait, in the order of their numbers. Each has `seq`, `lane` and `position`.
 local function waiting_copies(endpoint, id)
   local waiting = {}
   for text in string.gmatch(call('HGET', endpoint.resent, id) or '', '[^,]+') do
@@ -15,6 +15,8 @@ local function waiting_copies(endpoint, id)
       if found == copy.seq then waiting[#waiting + 1] = {seq = found, lane = lane, position = position} end
     end
   end
+  -- A restored copy is recorded after newer ones.
+  table.sort(waiting, function(a, b) return a.seq < b.seq end)
   return waiting
 end
 

@@ -2,7 +2,7 @@
 
 use recadero::store::history::EventState;
 use recadero::store::lease::Commit;
-use recadero::store::records::{Config, DroppedSummary, Unblock};
+use recadero::store::records::{Config, DroppedSummary, ResendFrom, Unblock};
 use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep, Restored, count_restorable, restore};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
@@ -21,6 +21,7 @@ promises! {
     each_lane_has_its_own_last_delivery,
     events_of_ended_lanes_go_to_the_oldest_lanes_that_are_left,
     the_newest_events_that_fit_are_restored_and_those_that_are_gone_are_counted,
+    a_restored_copy_is_found_before_a_newer_copy_of_its_event,
     the_age_of_the_backlog_starts_again,
     nothing_is_restored_during_an_attempt_or_to_an_enabled_endpoint,
     an_interrupted_restoration_is_continued_by_the_next_one,
@@ -158,6 +159,20 @@ async fn the_newest_events_that_fit_are_restored_and_those_that_are_gone_are_cou
     assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 1);
     assert_eq!(fixture.deliver_all().await, ["4", "5", "6", "7", "8", "9"]);
     assert_eq!(restore_all(&fixture).await, Restored::default(), "the next outage starts from zero");
+}
+
+async fn a_restored_copy_is_found_before_a_newer_copy_of_its_event(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    let resend = async || fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Kept, &[ev("1")]).await.unwrap();
+    fixture.publish(&["1"]).await;
+    fixture.deliver_all().await;
+    resend().await;
+    finish(&fixture, 0, failed(), 1).await;
+    resend().await;
+    restore_all(&fixture).await;
+    assert_eq!(fixture.endpoint("ep_a").await.backlog_events, 2);
+    let located = fixture.store.locate_event(&ws("w"), &ep("ep_a"), &ev("1")).await.unwrap().expect("it waits");
+    assert_eq!(located.place.expect("it waits").events_ahead, 0);
 }
 
 async fn the_age_of_the_backlog_starts_again(open: &Open) {
