@@ -28,20 +28,22 @@ local function element_at(index)
 end
 
 -- Cuts the millisecond that begins at an index, and returns the index behind it. Positions count from its first element, so
--- one in front of another workspace's leaves an element of the kind `n`.
+-- if another workspace has elements in it, each one that is cut leaves an element of the kind `n`.
 local records, deleted, since_ms, until_ms = 0, 0, math.huge, 0
 local function cut_millisecond(from)
-  local at_ms, behind, is_followed = time_of(elements[from]), from, false
-  while element_at(behind) and time_of(elements[behind]) == at_ms do behind = behind + 1 end
-  for index = behind - 1, from, -1 do
+  local at_ms, behind, is_shared = time_of(elements[from]), from, false
+  while element_at(behind) and time_of(elements[behind]) == at_ms do
+    local owner = workspace_of(elements[behind])
+    if owner and owner ~= workspace then is_shared = true end
+    behind = behind + 1
+  end
+  for index = from, behind - 1 do
     if workspace_of(elements[index]) == workspace then
-      local rest = is_followed and decimal(at_ms) .. ' n' or ''
-      call('LSET', partition.journal, index, is_followed and rest or DELETED)
+      local rest = is_shared and decimal(at_ms) .. ' n' or ''
+      call('LSET', partition.journal, index, is_shared and rest or DELETED)
       partition.removed_bytes = partition.removed_bytes + #elements[index] - #rest
-      records, deleted = records + 1, deleted + (is_followed and 0 or 1)
+      records, deleted = records + 1, deleted + (is_shared and 0 or 1)
       since_ms, until_ms = math.min(since_ms, at_ms), math.max(until_ms, at_ms)
-    elseif workspace_of(elements[index]) then
-      is_followed = true
     end
   end
   return behind

@@ -47,15 +47,16 @@ impl Journal {
         let records = Vec::from(std::mem::take(&mut self.records));
         for millisecond in records.chunk_by(|one, other| one.0 == other.0) {
             let is_cut = self.bytes > bytes;
-            let last_other = millisecond.iter().rposition(|(_, it)| it.workspace().is_some_and(|it| it != workspace));
-            for (index, (at_ms, record)) in millisecond.iter().enumerate() {
+            // The order of the records of one operation is not defined, so what is left must not depend on it.
+            let is_shared = millisecond.iter().any(|(_, it)| it.workspace().is_some_and(|it| it != workspace));
+            for (at_ms, record) in millisecond {
                 if !is_cut || record.workspace() != Some(workspace) {
                     self.records.push_back((*at_ms, record.clone()));
                     continue;
                 }
                 lost.push(*at_ms);
                 self.bytes -= record.size() as u64;
-                if Some(index) < last_other {
+                if is_shared {
                     self.push(*at_ms, Record::Nothing);
                 } else {
                     self.removed += 1;
