@@ -67,6 +67,7 @@ FOURTH = Dump("4219ae2/dump")
 FOURTH_WITH_ARCHIVE = Dump("4219ae2/archive")
 FIFTH_WITH_ARCHIVE = Dump("f388de5/archive")
 SIXTH_WITH_ARCHIVE = Dump("564004c/archive")
+SEVENTH_WITH_ARCHIVE = Dump("b775acd/archive")
 
 
 def migrate(store, settings, *options):
@@ -335,6 +336,10 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
 class SixthReleaseWithItsArchive(FourthReleaseWithItsArchive):
     dump, migrations, final_format = SIXTH_WITH_ARCHIVE, [], 7
     known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
+
+
+class SeventhReleaseWithItsArchive(SixthReleaseWithItsArchive):
+    dump, final_format = SEVENTH_WITH_ARCHIVE, 8
 
 
 class OnADump(unittest.TestCase):

@@ -103,6 +103,11 @@ mod f388de5;
 #[path = "564004c/library.rs"]
 mod release_564004c;
 
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, reason = "generated, and never called")]
+#[path = "b775acd/library.rs"]
+mod b775acd;
+
 /// These types have locks, and programs may use them in `catch_unwind`. The recorded files leave out these traits.
 const _: () = {
     const fn is_unwind_safe<T: std::panic::UnwindSafe + std::panic::RefUnwindSafe>() {}
