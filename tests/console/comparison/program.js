@@ -11,9 +11,10 @@ const TIMEOUT_MS = 20_000;
 /** What a page has while it loads a part of itself. */
 const LOADING = "[hx-trigger=load], .htmx-request, .htmx-settling";
 
-/** Runs in the page. It replaces what each program makes for itself: its ports, and what a form has just created. */
+/** Runs in the page. It replaces what each program has for itself: its ports, its version, and what a form has just created. */
 function replaceOwnValues({ port, isDemo, hasActed }) {
-    const replacements = [[new RegExp(`:${isDemo ? "\\d{4,5}" : port}\\b`, "g"), ":8080"]];
+    const ownPorts = new RegExp(`:${isDemo ? "\\d{4,5}" : port}\\b`, "g");
+    const replacements = [[ownPorts, ":8080"], [/\bRecadero\/[\d.]+/g, "Recadero/0.0.0"]];
     if (hasActed) {
         const secretOrSignature = /(?<=whsec_)\S{32,}|[A-Za-z0-9+/]{43}=/g;
         const uuid = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
