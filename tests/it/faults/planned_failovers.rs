@@ -11,6 +11,8 @@
 //! The test with a backlog has four lanes that never run empty: 1,000 events wait, 200 per second are added, and the
 //! receiver takes 20 ms.
 
+mod refused_changes;
+
 use std::cell::RefCell;
 use std::time::Duration;
 
@@ -110,55 +112,6 @@ async fn behind_haproxy_a_dead_replica_is_awaited_for_thirty_seconds_only_if_sen
         let (_, findings) = run(&["doctor", "--management-url", &receiver.url()], &installation.variables()).await;
         assert!(findings.contains("WAIT is refused") && !findings.contains("writes wait"), "{findings}");
     }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn behind_haproxy_a_request_that_is_repeated_while_a_replica_is_awaited_makes_one_endpoint() {
-    let mut servers = start_replicated(1).await;
-    let _sentinel = Sentinel::start_with(servers[0].port(), "sentinel down-after-milliseconds main 30000").await;
-    let (proxy, receiver, rabbit) = tokio::join!(Haproxy::start(&servers, 60), Receiver::ok(), Rabbit::shared());
-    let process = Installation::new(&proxy.url(), rabbit.url()).serve().await;
-    set_plan(&process, "acme").await;
-
-    servers[1].kill();
-    let _at_new_address = start_replica(servers[0].port()).await;
-    let list = "/v1/workspaces/acme/endpoints";
-    let mut refusals = Vec::new();
-    until("the endpoint is created", TIMEOUT, async || {
-        let (status, body) = process.api("POST", list, Some(&json!({"url": receiver.url(), "events": ["*"]}))).await;
-        if status != 201 {
-            refusals.push((status, body["detail"].to_string()));
-        }
-        status == 201
-    })
-    .await;
-    assert_eq!(process.api("GET", list, None).await.1["data"].as_array().unwrap().len(), 1, "{refusals:?}");
-    assert!(!refusals.is_empty(), "the new replica does not count as the missing one");
-    assert!(refusals.iter().all(|(status, detail)| *status == 503 && detail.contains("nothing was changed")));
-    let (_, audit) = process.api("GET", "/v1/audit?workspace=acme&action=endpoint_created", None).await;
-    assert_eq!(audit["data"].as_array().map(Vec::len), Some(1), "{audit}");
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_503_that_follows_a_write_says_that_the_change_may_have_been_made() {
-    let mut servers = start_replicated(1).await;
-    let _sentinel = Sentinel::start_with(servers[0].port(), "sentinel down-after-milliseconds main 30000").await;
-    let (proxy, rabbit) = tokio::join!(Proxy::to(servers[0].port()), Rabbit::shared());
-    let process = Installation::new(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url()).serve().await;
-    set_plan(&process, "acme").await;
-
-    // The replica is lost while the write is on its way.
-    proxy.delay_next(b"delayed.example", Duration::from_secs(1));
-    let body = json!({"url": "http://127.0.0.1:1/", "events": ["*"], "description": "delayed.example"});
-    let list = "/v1/workspaces/acme/endpoints";
-    let ((status, problem), ()) = tokio::join!(process.api("POST", list, Some(&body)), async {
-        until("the write is delayed", TIMEOUT, async || !proxy.will_delay()).await;
-        servers[1].kill();
-    });
-    assert!(status == 503 && problem.to_string().contains("the change may have been made"), "{status} {problem}");
-    assert_eq!(process.api("GET", list, None).await.1["data"].as_array().unwrap().len(), 1);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

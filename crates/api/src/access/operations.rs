@@ -174,8 +174,6 @@ impl Operation {
     pub(crate) fn waits_for_replicas(&self) -> bool {
         match self.action {
             None | Some(PayloadRead | SecretRevealed | TestSent | RejectedReplayed) => false,
-            // A workspace's token is only signed, and a staff token is stored.
-            Some(TokenCreated) => self.path == "/v1/staff-tokens",
             // The handlers of these forms wait, so that they can return the input after a refusal.
             Some(_) if [ADD_FORM, EDIT_FORM].contains(&self.path) => false,
             Some(_) => true,

@@ -15,7 +15,7 @@ use axum::extract::{RawPathParams, Request};
 use axum::response::{IntoResponse, Response};
 use recadero_core::ids::WorkspaceId;
 
-use crate::{Problem, ProblemReason, Service};
+use crate::{Problem, ProblemReason, Service, audit};
 
 /// Whether a request has begun a change. It is an extension of the request, and can be read after the request has timed out.
 #[derive(Clone, Default)]
@@ -43,6 +43,7 @@ impl Change {
 
     async fn begin(&self, service: &Service, workspace: Option<&WorkspaceId>) -> Result<(), Problem> {
         if let Err(error) = service.store.await_replicas(workspace).await {
+            audit::describe_void();
             return Err(Problem::from(error).followed_by(" (nothing was changed)"));
         }
         self.has_begun.store(true, Ordering::Relaxed);
