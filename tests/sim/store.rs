@@ -538,6 +538,10 @@ impl Appender for Connection {
         self.process.call_with_faults("append", effect).await
     }
 
+    async fn try_write(&self) -> Result<()> {
+        self.process.call(self.memory().try_write()).await
+    }
+
     async fn persist(&self) -> Result<()> {
         self.process.call(async { Ok(()) }).await
     }
@@ -786,6 +790,10 @@ impl OutboxStore for Connection {
 
 #[async_trait]
 impl AdminStore for Connection {
+    async fn await_replicas(&self, workspace: Option<&WorkspaceId>) -> Result<()> {
+        self.process.call(self.memory().await_replicas(workspace)).await
+    }
+
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
         self.memory().put_workspace(workspace, record).await
     }

@@ -19,6 +19,10 @@ use super::state::{CurrentEvent, EndpointState, Lane, State, is_wanted};
 
 #[async_trait]
 impl AdminStore for MemoryStore {
+    async fn await_replicas(&self, _: Option<&WorkspaceId>) -> Result<()> {
+        Ok(())
+    }
+
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
         set_record(&mut self.lock(), workspace, record);
         Ok(())

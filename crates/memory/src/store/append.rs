@@ -118,6 +118,10 @@ impl Appender for MemoryStore {
         Ok(appended)
     }
 
+    async fn try_write(&self) -> Result<()> {
+        Ok(())
+    }
+
     async fn persist(&self) -> Result<()> {
         Ok(())
     }
