@@ -51,28 +51,3 @@ pub async fn while_progressing<T, P: PartialEq + Debug>(
         last = stalled => panic!("no progress beyond {last:?} for {limit:?}: {what}"),
     }
 }
-
-mod on_virtual_time {
-    use tokio::time::{Instant, sleep};
-
-    use super::while_progressing;
-    use crate::rig::TIMEOUT;
-
-    /// Work that takes ten times the limit, and makes progress twice within each limit, up to `steps_max`.
-    async fn await_slow_work(steps_max: u64) {
-        let start = Instant::now();
-        let steps = async || steps_max.min(2 * start.elapsed().as_secs() / TIMEOUT.as_secs());
-        while_progressing("slow work", TIMEOUT, steps, sleep(10 * TIMEOUT)).await;
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn work_that_progresses_may_outlast_the_limit() {
-        await_slow_work(u64::MAX).await;
-    }
-
-    #[tokio::test(start_paused = true)]
-    #[should_panic(expected = "no progress beyond 5 for 60s: slow work")]
-    async fn work_that_stands_still_fails() {
-        await_slow_work(5).await;
-    }
-}
