@@ -4,7 +4,7 @@
 //! Time advances past retries, leases and windows.
 //!
 //! `RECADERO_DIFF_PROFILE`, `RECADERO_DIFF_SEED` and `RECADERO_DIFF_OPS` select another run. A difference is printed with
-//! their values. `RECADERO_DIFF_TRACE` prints the operations that contain a text, such as the id of an endpoint.
+//! the command that repeats it. `RECADERO_DIFF_TRACE` prints the operations that contain a text, such as the id of an endpoint.
 //!
 //! What the trait does not define is not compared: the order of equal elements and of ready lanes, and the number of
 //! steps in a round of maintenance.
@@ -15,22 +15,31 @@
 //! export RECADERO_DIFF_PROFILE=Archive RECADERO_DIFF_SEED=7027 RECADERO_DIFF_OPS=50000
 //! cargo test --profile long-tests --features testing --test it the_memory_store_and_the_redis_store_agree
 //! ```
+//!
+//! The stores must agree on any seed. This tries 100 random ones:
+//!
+//! ```sh
+//! RECADERO_DIFF_FRESH=100 cargo test --features testing --test it -- --ignored --nocapture the_stores_agree_on_fresh_seeds
+//! ```
 
 mod apply;
 mod batches;
+mod bug_seeds;
+mod compare;
 mod fast_paths;
 mod generate;
 mod journal;
 mod lua_bugs;
 mod profile;
+mod slow_time;
 
-use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use recadero_core::settings::policy::{ArchivePolicy, GoneRule, Limits, Policy, Quota, QuotaScope};
 
-use self::apply::Subject;
-use self::generate::Generator;
+use self::compare::Run;
 use self::profile::Profile;
 use super::backends::{Open, open_memory, open_redis};
 
@@ -46,9 +55,6 @@ const HANDOVER_SEED: u64 = 2;
 /// At least one of these seeds must detect a wrong store. They are odd, because odd seeds use the quota scope
 /// `workspace`.
 const MUTATION_SEEDS: [u64; 8] = [SEED, 15, 1, 7, 17, 9, 23, 35];
-
-/// All contents of the stores are compared each time after this many operations.
-const COMPARE_EVERY: u64 = 50;
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -74,8 +80,7 @@ fn policy(profile: Profile, seed: u64) -> Policy {
             endpoints: 4,
             backlog_events,
             backlog_bytes,
-            // Redis expires long backlogs in several steps and may warn between them. The memory store takes one step.
-            backlog_age: if profile == Profile::LongBacklogs { 9_000_000 * MINUTE } else { 30 * MINUTE },
+            backlog_age: 30 * MINUTE,
             dropped_events: 6,
             dropped_retention: 20 * MINUTE,
             log_attempts: 10,
@@ -87,74 +92,6 @@ fn policy(profile: Profile, seed: u64) -> Policy {
         },
         ..Policy::default()
     }
-}
-
-/// Compares two stores. Returns the expected results that occurred, or the first difference.
-async fn compare(
-    ops: u64,
-    profile: Profile,
-    seed: u64,
-    (open_left, policy_left): (&Open, Policy),
-    (open_right, policy_right): (&Open, Policy),
-) -> Result<BTreeSet<&'static str>, String> {
-    let left = Subject::new(open_left(policy_left.clone()).await).await;
-    let right = Subject::new(open_right(policy_right).await).await;
-    let mut generator = Generator::new(profile, seed, policy_left);
-    let mut seen = BTreeSet::new();
-    let traced = std::env::var("RECADERO_DIFF_TRACE").ok();
-    // After a step back, the stores differ in which hours of statistics they have forgotten.
-    let is_undefined =
-        |text: &str| profile.steps_clock() && (text.contains("HourStats") || text.contains("ConditionHour"));
-    let differ = |left: &str, right: &str| left != right && !is_undefined(left) && !is_undefined(right);
-    for step in 0..ops {
-        let op = generator.next(left.now_ms());
-        let (result_left, observed) = left.apply(&op).await;
-        let (result_right, _) = right.apply(&op).await;
-        if let Some(text) = &traced
-            && format!("{op:?}").contains(text)
-        {
-            println!("step {step} at {}: {op:?}\n  result: {result_left}", left.now_ms());
-        }
-        let difference = |left: &str, right: &str| {
-            format!(
-                "RECADERO_DIFF_PROFILE={profile:?} RECADERO_DIFF_SEED={seed} RECADERO_DIFF_OPS={}: \
-                 the stores differ at step {step}\n\
-                 operation: {op:#?}\n left: {left}\nright: {right}",
-                step + 1
-            )
-        };
-        if differ(&result_left, &result_right) {
-            return Err(difference(&result_left, &result_right));
-        }
-        note_expected_results(&mut seen, &result_left);
-        generator.observe(observed);
-        if step % COMPARE_EVERY == 0 || step + 1 == ops {
-            let (contents_left, contents_right) = (left.contents(&generator).await, right.contents(&generator).await);
-            for (part_left, part_right) in contents_left.iter().zip(&contents_right) {
-                if differ(part_left, part_right) {
-                    return Err(difference(part_left, part_right));
-                }
-                note_expected_results(&mut seen, part_left);
-            }
-        }
-    }
-    Ok(seen)
-}
-
-fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
-    let unseen: Vec<_> = EXPECTED_RESULTS
-        .iter()
-        .chain(HANDOVER_RESULTS)
-        .chain(BATCH_RESULTS)
-        .chain(CLOCK_RESULTS)
-        .chain(TIMEOUT_RESULTS)
-        .chain(CHAT_RESULTS)
-        .chain(POSTPONEMENT_RESULTS)
-        .chain(BORROWING_RESULTS)
-        .chain(JOURNAL_RESULTS)
-        .filter(|word| !seen.contains(**word))
-        .collect();
-    seen.extend(unseen.into_iter().filter(|word| text.contains(**word)));
 }
 
 /// Parts of results that a default run must contain. Otherwise the operations do not cover enough.
@@ -270,105 +207,112 @@ fn setting(name: &str, default: u64) -> u64 {
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
 }
 
-fn selected_profile(seed: u64) -> Profile {
-    match std::env::var("RECADERO_DIFF_PROFILE") {
-        Ok(name) => serde_json::from_value(name.into()).expect("RECADERO_DIFF_PROFILE names a profile"),
-        Err(_) => Profile::of_recorded_seed(seed),
-    }
-}
-
 #[tokio::test]
 async fn two_memory_stores_agree_and_the_operations_cover_every_result() {
-    let (ops, seed) = (setting("RECADERO_DIFF_OPS", OPS), setting("RECADERO_DIFF_SEED", SEED));
-    let profile = selected_profile(seed);
-    let both = (&open_memory as &Open, policy(profile, seed));
-    let seen =
-        compare(ops, profile, seed, both.clone(), both).await.unwrap_or_else(|difference| panic!("{difference}"));
-    let missing: Vec<_> = EXPECTED_RESULTS.iter().filter(|word| !seen.contains(**word)).collect();
+    let run = Run::selected();
+    let both = (&open_memory as &Open, policy(run.profile, run.seed));
+    let compared = run.compare(both.clone(), both, EXPECTED_RESULTS).await;
+    let missing = compared.unwrap_or_else(|difference| panic!("{difference}"));
     println!("results that never occurred: {missing:?}");
-    assert!(
-        (ops, profile, seed) != (OPS, Profile::Plain, SEED) || missing.is_empty(),
-        "the operations do not cover every result"
-    );
+    let is_default = run == Run::new(Profile::Plain, SEED, OPS);
+    assert!(!is_default || missing.is_empty(), "the operations do not cover every result");
 }
 
 /// Compares the memory store with Redis. Each of the `expected` texts must occur in a result.
-async fn assert_stores_agree(ops: u64, profile: Profile, seed: u64, expected: &[&str]) {
-    let memory = (&open_memory as &Open, policy(profile, seed));
-    let redis = (&open_redis as &Open, policy(profile, seed));
-    let seen = compare(ops, profile, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
-    assert!(expected.iter().all(|word| seen.contains(word)), "{seen:?}");
+async fn assert_stores_agree(run: Run, expected: &[&'static str]) {
+    let memory = (&open_memory as &Open, policy(run.profile, run.seed));
+    let redis = (&open_redis as &Open, policy(run.profile, run.seed));
+    let missing = run.compare(memory, redis, expected).await.unwrap_or_else(|difference| panic!("{difference}"));
+    assert_eq!(missing, [] as [&str; 0], "these results never occurred");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_batches() {
-    assert_stores_agree(OPS / 2, Profile::Batches, 100, BATCH_RESULTS).await;
+    assert_stores_agree(Run::new(Profile::Batches, 100, OPS / 2), BATCH_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_steps_of_the_clock() {
-    assert_stores_agree(OPS / 2, Profile::ClockSteps, 200, CLOCK_RESULTS).await;
+    assert_stores_agree(Run::new(Profile::ClockSteps, 200, OPS / 2), CLOCK_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_chat_channels() {
-    assert_stores_agree(OPS / 2, Profile::Chat, 780, CHAT_RESULTS).await;
+    assert_stores_agree(Run::new(Profile::Chat, 780, OPS / 2), CHAT_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_timeouts_of_endpoints() {
-    assert_stores_agree(OPS / 2, Profile::Timeouts, 300, TIMEOUT_RESULTS).await;
+    assert_stores_agree(Run::new(Profile::Timeouts, 300, OPS / 2), TIMEOUT_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_postponed_lanes() {
-    assert_stores_agree(OPS / 2, Profile::Postponements, 900, POSTPONEMENT_RESULTS).await;
+    assert_stores_agree(Run::new(Profile::Postponements, 900, OPS / 2), POSTPONEMENT_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_borrowed_memory() {
     for seed in Profile::Borrowing.seeds().take(2) {
-        assert_stores_agree(OPS / 4, Profile::Borrowing, seed, BORROWING_RESULTS).await;
+        assert_stores_agree(Run::new(Profile::Borrowing, seed, OPS / 4), BORROWING_RESULTS).await;
     }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_the_slack_of_full_backlogs() {
-    assert_stores_agree(OPS / 8, Profile::LongBacklogs, 850, &["BacklogEvents"]).await;
+    assert_stores_agree(Run::new(Profile::LongBacklogs, 850, OPS / 8), &["BacklogEvents"]).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_journals() {
-    assert_stores_agree(OPS / 2, Profile::Archive, 400, JOURNAL_RESULTS).await;
+    assert_stores_agree(Run::new(Profile::Archive, 400, OPS / 2), JOURNAL_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_handovers() {
-    assert_stores_agree(OPS / 2, Profile::Plain, HANDOVER_SEED, HANDOVER_RESULTS).await;
+    assert_stores_agree(Run::new(Profile::Plain, HANDOVER_SEED, OPS / 2), HANDOVER_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_what_is_due() {
     for seed in Profile::Visits.seeds().take(3) {
-        assert_stores_agree(OPS / 2, Profile::Visits, seed, &[]).await;
+        assert_stores_agree(Run::new(Profile::Visits, seed, OPS / 2), &[]).await;
     }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_memory_store_and_the_redis_store_agree() {
-    let (ops, seed) = (setting("RECADERO_DIFF_OPS", OPS), setting("RECADERO_DIFF_SEED", SEED));
-    assert_stores_agree(ops, selected_profile(seed), seed, &[]).await;
+    assert_stores_agree(Run::selected(), &[]).await;
+}
+
+/// The profiles take turns. By default, each gets one seed.
+#[ignore = "takes some minutes, and is different each time"]
+#[tokio::test]
+async fn the_stores_agree_on_fresh_seeds() {
+    let count = setting("RECADERO_DIFF_FRESH", Profile::ALL.len() as u64);
+    let profiles = Profile::ALL.into_iter().cycle().skip(rand::random_range(0..Profile::ALL.len()));
+    let mut failures = Vec::new();
+    for (number, profile) in (1..=count).zip(profiles) {
+        let run = Run::new(profile, rand::random::<u32>().into(), setting("RECADERO_DIFF_OPS", OPS));
+        // The panic prints the difference.
+        let has_passed = AssertUnwindSafe(assert_stores_agree(run, &[])).catch_unwind().await.is_ok();
+        println!("{number}/{count} {profile:?} {}: {}", run.seed, if has_passed { "ok" } else { "FAILED" });
+        if !has_passed {
+            failures.push(run.command());
+        }
+    }
+    assert!(failures.is_empty(), "{} of {count} seeds have failed:\n{}", failures.len(), failures.join("\n"));
 }
 
 #[tokio::test]
@@ -400,7 +344,8 @@ async fn a_store_with_one_wrong_value_is_detected() {
         for seed in MUTATION_SEEDS {
             let (correct, mut wrong) = (policy(Profile::Plain, seed), policy(Profile::Plain, seed));
             change(&mut wrong);
-            if compare(OPS, Profile::Plain, seed, (&open_memory, correct), (&open_memory, wrong)).await.is_err() {
+            let run = Run::new(Profile::Plain, seed, OPS);
+            if run.compare((&open_memory, correct), (&open_memory, wrong), &[]).await.is_err() {
                 detected = true;
                 break;
             }

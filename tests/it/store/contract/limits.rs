@@ -29,6 +29,7 @@ promises! {
     maintenance_drops_events_beyond_the_age_limit,
     one_round_of_maintenance_expires_a_long_backlog_in_several_lane_generations,
     a_lane_whose_events_have_all_expired_is_not_reported_as_ready,
+    an_expired_lane_is_not_reported_as_ready_after_a_step_back_of_the_clock,
     the_age_limit_drops_no_event_that_is_leased_or_retried,
     the_dropped_list_keeps_the_newest_events,
     dropped_events_are_kept_for_their_retention,
@@ -197,6 +198,18 @@ async fn a_lane_whose_events_have_all_expired_is_not_reported_as_ready(open: &Op
     fixture.publish_for_contact("young", 1).await;
     fixture.advance(59 * MINUTE);
     assert_eq!(fixture.run_maintenance().await.ready, [lane_of("w", "ep_a", 2, 1)]);
+}
+
+async fn an_expired_lane_is_not_reported_as_ready_after_a_step_back_of_the_clock(open: &Open) {
+    let fixture = fixture_with_limits(open, |limits| limits.backlog_age = HOUR).await;
+    fixture.publish(&["1"]).await;
+    fixture.advance(2 * HOUR);
+    let lease = fixture.lease(&lane("ep_a")).await;
+    fixture.store.give_back(&lease.lane, lease.token).await.expect("give_back");
+    fixture.clock.step(-600_000);
+    let round = fixture.run_maintenance().await;
+    assert_eq!(counts(&round.dropped), [(DropReason::BacklogAge, 1)]);
+    assert_eq!(round.ready, []);
 }
 
 async fn the_age_limit_drops_no_event_that_is_leased_or_retried(open: &Open) {

@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use recadero::store::Store;
 use recadero::store::append::{Append, AppendOptions, Appender, PreLease, ReservedPermits};
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
@@ -425,40 +426,51 @@ impl Subject {
             let endpoints = store.endpoints(workspace).await;
             let ids: Vec<EndpointId> = endpoints.iter().flatten().map(|endpoint| endpoint.id.clone()).collect();
             parts.push(text(endpoints));
-            for endpoint in ids {
-                parts.push(text(store.attempts(workspace, &endpoint, None, ALL).await));
-                parts.push(text(store.loss(workspace, &endpoint).await));
-                parts.push(text(store.progress(workspace, &endpoint).await));
-                parts.push(text(store.log_reach(workspace, &endpoint).await));
-                parts.push(text(store.stats(workspace, &endpoint).await));
-                let count = RestoreRequest { below: None, limit: ALL, only_counts: true };
-                parts.push(text(store.restore(workspace, &endpoint, count).await));
-                parts.push(text(store.dropped(workspace, &endpoint, Seek::First, ALL).await));
-                let history = store.history(workspace, &endpoint, 0, ALL).await;
-                for event in history.iter().flat_map(|history| &history.events) {
-                    parts.push(text(store.locate_event(workspace, &endpoint, &event.id).await));
-                }
-                let events = history.iter().flat_map(|history| &history.events);
-                let numbers: Vec<_> = events.clone().map(|event| event.seq).filter(|seq| seq % 5 > 1).collect();
-                parts.push(text(store.waiting_among(workspace, &endpoint, &numbers).await));
-                let ids: Vec<_> = events.clone().step_by(2).map(|event| event.id.clone()).collect();
-                parts.push(text(store.waiting_copies(workspace, &endpoint, &ids).await));
-                for event in events.step_by(3) {
-                    parts.push(text(store.drops_of(workspace, &endpoint, &event.id).await));
-                    parts.push(text(store.dropped_event(workspace, &endpoint, &event.id).await));
-                    let scope = Scope::Number(event.seq + event.seq % 2);
-                    parts.push(text(store.look_up(workspace, &endpoint, &event.id, scope).await));
-                }
-                parts.push(text(history));
-                parts.push(text(store.history(workspace, &endpoint, 10, 3).await));
-                parts.push(text(store.stored_copies(workspace, &endpoint, 5, ALL).await));
-                parts.push(text(store.kept_payloads(workspace, &endpoint, 4).await));
-                let of_endpoint = |it: &&(WorkspaceId, EndpointId, EventId)| it.0 == *workspace && it.1 == endpoint;
-                for (_, _, event) in generator.leased_events().iter().filter(of_endpoint) {
-                    parts.push(text(store.locate_event(workspace, &endpoint, event).await));
-                    parts.push(text(store.drops_of(workspace, &endpoint, event).await));
-                }
-            }
+            // Concurrent reads share their round trips.
+            let reads = ids.iter().map(|endpoint| self.endpoint_contents(generator, workspace, endpoint));
+            parts.extend(join_all(reads).await.into_iter().flatten());
+        }
+        parts
+    }
+
+    async fn endpoint_contents(
+        &self,
+        generator: &Generator,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+    ) -> Vec<String> {
+        let store = self.store();
+        let mut parts = Vec::new();
+        parts.push(text(store.attempts(workspace, endpoint, None, ALL).await));
+        parts.push(text(store.loss(workspace, endpoint).await));
+        parts.push(text(store.progress(workspace, endpoint).await));
+        parts.push(text(store.log_reach(workspace, endpoint).await));
+        parts.push(text(store.stats(workspace, endpoint).await));
+        let count = RestoreRequest { below: None, limit: ALL, only_counts: true };
+        parts.push(text(store.restore(workspace, endpoint, count).await));
+        parts.push(text(store.dropped(workspace, endpoint, Seek::First, ALL).await));
+        let history = store.history(workspace, endpoint, 0, ALL).await;
+        let events = history.iter().flat_map(|history| &history.events);
+        let located = events.clone().map(|event| store.locate_event(workspace, endpoint, &event.id));
+        parts.extend(join_all(located).await.into_iter().map(text));
+        let numbers: Vec<_> = events.clone().map(|event| event.seq).filter(|seq| seq % 5 > 1).collect();
+        parts.push(text(store.waiting_among(workspace, endpoint, &numbers).await));
+        let ids: Vec<_> = events.clone().step_by(2).map(|event| event.id.clone()).collect();
+        parts.push(text(store.waiting_copies(workspace, endpoint, &ids).await));
+        for event in events.step_by(3) {
+            parts.push(text(store.drops_of(workspace, endpoint, &event.id).await));
+            parts.push(text(store.dropped_event(workspace, endpoint, &event.id).await));
+            let scope = Scope::Number(event.seq + event.seq % 2);
+            parts.push(text(store.look_up(workspace, endpoint, &event.id, scope).await));
+        }
+        parts.push(text(history));
+        parts.push(text(store.history(workspace, endpoint, 10, 3).await));
+        parts.push(text(store.stored_copies(workspace, endpoint, 5, ALL).await));
+        parts.push(text(store.kept_payloads(workspace, endpoint, 4).await));
+        let of_endpoint = |it: &&(WorkspaceId, EndpointId, EventId)| it.0 == *workspace && it.1 == *endpoint;
+        for (_, _, event) in generator.leased_events().iter().filter(of_endpoint) {
+            parts.push(text(store.locate_event(workspace, endpoint, event).await));
+            parts.push(text(store.drops_of(workspace, endpoint, event).await));
         }
         parts
     }

@@ -1,9 +1,7 @@
 //! The features that the operations of a run use. Any seed works with any profile.
 
-use serde::Deserialize;
-
 /// A set of features. No run has all of them, because some make others rare.
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Profile {
     Plain,
     /// Maintenance first goes only where something is due.
@@ -32,8 +30,29 @@ pub enum Profile {
 }
 
 impl Profile {
-    /// The profile of a seed that is recorded without one, as in `lua_bugs.rs`.
-    pub fn of_recorded_seed(seed: u64) -> Self {
+    /// A run can only be selected by name, or get fresh seeds, if its profile is listed here.
+    pub const ALL: [Self; 13] = [
+        Self::Plain,
+        Self::Visits,
+        Self::Batches,
+        Self::ClockSteps,
+        Self::Timeouts,
+        Self::Archive,
+        Self::UnbatchedArchive,
+        Self::Postponements,
+        Self::Borrowing,
+        Self::LongBacklogs,
+        Self::Chat,
+        Self::Healthy,
+        Self::HealthyArchive,
+    ];
+
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|profile| format!("{profile:?}") == name)
+    }
+
+    /// The profile of a seed that is given without one.
+    pub fn of_seed(seed: u64) -> Self {
         match seed {
             0..70 => Self::Plain,
             70..100 => Self::Visits,
@@ -50,9 +69,9 @@ impl Profile {
         }
     }
 
-    /// The seeds that have this profile if they are recorded without one.
+    /// The seeds that have this profile if they are given without one.
     pub fn seeds(self) -> impl Iterator<Item = u64> {
-        (0..1_000).filter(move |seed| Self::of_recorded_seed(*seed) == self)
+        (0..1_000).filter(move |seed| Self::of_seed(*seed) == self)
     }
 
     pub fn has_batches(self) -> bool {
