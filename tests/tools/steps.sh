@@ -119,6 +119,21 @@ required() {
     ! is_due "$1" || exit 1
 }
 
+# with_random_input NAME COMMAND...: runs a command that tries other input each time. A second run would hide its failure, so
+# that stands for this tree, together with the end of its output.
+with_random_input() {
+    local failure
+    failure=$(record).$1
+    if [[ -f "$failure" ]]; then
+        cat "$failure"
+        echo "tests/run: this has failed in an earlier run; --afresh tries other input"
+        return 1
+    fi
+    "${@:2}" 2>&1 | tee "$scratch/output" && return
+    tail -n 120 "$scratch/output" >"$failure"
+    return 1
+}
+
 # Prints the part and the name of each step. To the parts it seems that all have passed, so they start nothing.
 list_steps() (
     # shellcheck disable=SC2317,SC2329

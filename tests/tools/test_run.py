@@ -50,6 +50,7 @@ class Run(unittest.TestCase):
             env=self.environment | variables, capture_output=True, text=True, start_new_session=True,
         )
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        self.output = done.stdout
         self.table = dict(ROW.findall(done.stdout))
         return re.findall(r"^=== (.*)", done.stdout, re.M)
 
@@ -94,9 +95,16 @@ class Run(unittest.TestCase):
             self.assertEqual(self.table["tests/clients"], "skipped")
 
     def test_a_step_without_tests_fails_and_a_later_success_does_not_hide_it(self):
-        self.run_tests("--all bugs", status=1, WHEN="fresh_seeds", THEN="echo 'test result: ok. 0 passed'; exit")
-        self.assertEqual(self.run_tests("--all bugs"), [*BUILD, "fresh operations"])
-        self.assertEqual(self.table["fresh operations"], "ok, after failing 1 of its runs")
+        self.run_tests("--all bugs", status=1, WHEN="every_bug_in", THEN="echo 'test result: ok. 0 passed'; exit")
+        self.assertEqual(self.run_tests("--all bugs"), [*BUILD, "bugs in scripts"])
+        self.assertEqual(self.table["bugs in scripts"], "ok, after failing 1 of its runs")
+
+    def test_a_failure_with_fresh_seeds_stands_and_keeps_its_output(self):
+        self.run_tests("--all bugs", status=1, WHEN="fresh_seeds", THEN="echo 'seed 17 differs'; exit 1")
+        self.run_tests("--all bugs", status=1)
+        self.assertEqual(self.table["fresh operations"], "FAILED")
+        self.assertIn("seed 17 differs", self.output)
+        self.run_tests("--all --afresh bugs")
 
     def test_nothing_runs_after_a_failed_build(self):
         ran = self.run_tests("--all lint life", status=1, WHEN="cargo build", THEN="exit 1")
