@@ -110,7 +110,7 @@ pub trait JournalStore: Send + Sync {
     /// millisecond go together. Returns how many were deleted.
     async fn cut_journal(&self, partition: Partition, bytes: u64) -> Result<u64>;
 
-    /// The same with only the records of a workspace. One that another workspace's follows in the same millisecond becomes
+    /// The same with only the records of a workspace. In a millisecond that has records of another workspace, each becomes
     /// a [`Record::Nothing`], so that no position changes.
     async fn cut_journal_of(&self, workspace: &WorkspaceId, bytes: u64) -> Result<u64>;
 
