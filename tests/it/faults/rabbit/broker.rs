@@ -127,5 +127,7 @@ async fn killing_the_queues_leader_loses_and_repeats_nothing() {
     findings.report(&[("kills", 1.into())]);
     assert_eq!(findings.repeats, 0, "{findings}");
     assert_eq!(queue_depth(&cluster.nodes[1], QUEUE).await, 0);
+    // RabbitMQ lists the consumers of a lost node until that is back.
+    cluster.nodes[0].restart().await;
     until_consumers(&cluster, 1, 1, 1).await;
 }
