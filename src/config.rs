@@ -392,7 +392,13 @@ fn event_types(rules: &options::Rules, sources: Option<&Sources>) -> Result<Even
                        yours in --event-types-file or --extra-event-types, or set this to accept";
         return Err(ConfigError::new("unknown-event-types", problem));
     }
-    Ok(types.with_unknown_in_all(rules.all_includes_unknown))
+    let samples: Vec<_> = types.descriptions().iter().map(|description| description.sample.as_str()).collect();
+    if let Some(link) = &rules.chat_link
+        && !samples.is_empty()
+    {
+        link.check(&samples).map_err(|problem| ConfigError::new("chat-link", problem))?;
+    }
+    Ok(types.with_unknown_in_all(rules.all_includes_unknown).with_default_link(rules.chat_link.clone()))
 }
 
 fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, ConfigError> {

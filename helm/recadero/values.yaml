@@ -212,6 +212,9 @@ config:
   built-in-event-types: ""
   # File that describes event types. Path in the container: mount it with extraVolumes, or use `eventTypes`.
   event-types-file: ""
+  # Link from a chat message to its subject, such as "https://app.example.com/{workspace}/inbox/{contact.id}".
+  # @schema {$ref: "#/definitions/webUrl"}
+  chat-link: ""
   # CIDRs of proxies whose X-Forwarded-For and X-Forwarded-Proto are trusted: your ingress controller's pods, such as
   # 10.20.0.0/16.
   # @schema {$ref: "#/definitions/networks"}
@@ -353,7 +356,7 @@ config:
   otel-exporter-otlp-endpoint: ""
 
 # Descriptions of event types, as in docs/guides/event-types.md. The fields are `event_type`, `names`, `uses`,
-# `message`, `sample`, `from_source`, `schema`, `deprecated` and `plans`.
+# `message`, `link`, `sample`, `from_source`, `schema`, `deprecated` and `plans`.
 # @schema {items: {type: object, required: [event_type]}}
 eventTypes: []
 

@@ -16,7 +16,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use recadero_core::events::chat_message::check_template;
+use recadero_core::events::chat_message::{LinkTemplate, check_template};
 use recadero_core::events::event;
 use recadero_core::events::event::{Header, PublishedMessage};
 use recadero_core::events::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
@@ -63,6 +63,8 @@ pub struct EventTypesFile {
     pub built_in: Option<bool>,
     /// The messages for chat channels, by type.
     messages: BTreeMap<String, Translations>,
+    /// The links of those messages, by type.
+    links: BTreeMap<String, LinkTemplate>,
     /// By the index of their descriptions.
     undecided: Vec<(usize, Undecided)>,
 }
@@ -88,6 +90,9 @@ impl EventTypesFile {
                     if let Some(message) = self.messages.get(event_type.as_str()) {
                         check_message(event_type, message, sample)?;
                     }
+                    if let Some(link) = self.links.get(event_type.as_str()) {
+                        link.check(&[sample]).map_err(|problem| format!("{event_type}: link {problem}"))?;
+                    }
                 }
                 Undecided::OnlyPayload { problem } if !has_source => {
                     return Err(format!(
@@ -106,7 +111,7 @@ impl EventTypesFile {
             Some(false) => EventTypes::without_built_in(extra, self.descriptions),
             _ => EventTypes::with_descriptions(extra, self.descriptions),
         };
-        types.with_messages(self.messages)
+        types.with_messages(self.messages).with_links(self.links)
     }
 }
 
@@ -128,6 +133,7 @@ struct Entry {
     uses: Option<Texts>,
     #[serde(default, deserialize_with = "texts")]
     message: Option<Texts>,
+    link: Option<String>,
     sample: Option<Sample>,
     from_source: Option<bool>,
     schema: Option<Json>,
@@ -191,12 +197,19 @@ fn parse(text: &str, is_json: bool) -> Result<EventTypesFile, String> {
             return Err(format!("{event_type}: is listed twice"));
         }
         let message = entry.message.take();
+        let link = entry.link.take();
         let described = describe(event_type.clone(), entry, is_large(text, count));
         let (description, undecided) = described.map_err(|problem| format!("{event_type}: {problem}"))?;
         if let Some(Texts { en, es }) = message {
             let message = Translations { es: es.unwrap_or_else(|| en.clone()), en };
             check_message(&event_type, &message, &description.sample)?;
             file.messages.insert(event_type.to_string(), message);
+        }
+        if let Some(link) = link {
+            let in_link = |problem| format!("{event_type}: link {problem}");
+            let link = LinkTemplate::parse(&link).map_err(in_link)?;
+            link.check(&[&description.sample]).map_err(in_link)?;
+            file.links.insert(event_type.to_string(), link);
         }
         file.descriptions.push(description);
         file.undecided.extend(undecided.map(|undecided| (index, undecided)));

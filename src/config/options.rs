@@ -14,6 +14,7 @@ use recadero_amqp::AmqpUrl;
 use recadero_api::{AccentColor, Spanish, Theme, Vocabulary};
 use recadero_core::attempts::attempt::SuccessRule;
 use recadero_core::credentials::custom_signature::CustomSignature;
+use recadero_core::events::chat_message::LinkTemplate;
 use recadero_core::events::event_types::UnknownEventTypes;
 use recadero_core::ids::EventType;
 use recadero_core::sensitive::Sensitive;
@@ -459,6 +460,12 @@ pub struct Rules {
     pub all_includes_unknown: bool,
     #[command(flatten)]
     pub catalogue: Catalogue,
+    /// Link from a chat message to its subject, such as `https://app.example.com/{workspace}/inbox/{contact.id}`
+    ///
+    /// `{workspace}` is the id of the workspace. Other placeholders are paths in the event, and the sample of some event type
+    /// must have each of them. A type's own `link` in the file of event types replaces this one.
+    #[arg(long, env = "RECADERO_CHAT_LINK", value_name = "URL", value_parser = LinkTemplate::parse)]
+    pub chat_link: Option<LinkTemplate>,
     /// Maximum size of an event; larger events are rejected
     #[arg(long, env = "RECADERO_MAX_EVENT_BYTES", value_name = "SIZE")]
     #[arg(default_value = "262144", value_parser = size(1..=16 << 20))]

@@ -63,6 +63,7 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
         assert.equal(await page.getByLabel("Format").inputValue(), "slack");
         await page.getByRole("checkbox", { name: "New Incoming Message" }).check();
         await page.getByText('Ana Lim on Facebook: "hi"').waitFor();
+        await page.getByText("This channel gets at most 1 event per second").waitFor();
         await checkPage("chat-form");
         await page.getByLabel("Language of the messages").selectOption("es");
         await page.getByText('Ana Lim por Facebook: "hi"').waitFor();
@@ -72,7 +73,7 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
         await page.getByRole("button", { name: "Post a test message" }).click();
         await page.locator("#result").waitFor();
         await checkPage("chat-tested");
-        assert.equal(lastText(), 'Nuevo mensaje entrante · Ana Lim por Facebook: "hi"');
+        assert.equal(lastText(), 'Prueba con datos inventados · Nuevo mensaje entrante · Ana Lim por Facebook: "hi"');
         await service.publish("acme", { event_type: "message.received", contact: { id: 2, firstName: "Eva" } });
         await until("the message to arrive", async () => lastText() === "Nuevo mensaje entrante · Eva");
     });

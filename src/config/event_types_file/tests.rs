@@ -208,3 +208,13 @@ fn a_mistake_in_a_message_names_its_type_and_language() {
         "event_types: [{event_type: a.b, names: A, sample: {id: 1}, message: {en: 'No. {id}', es: 'N.º {di}'}}]";
     assert!(one(entry).unwrap_err().starts_with("a.b: message.es has {di}, which the sample lacks"));
 }
+
+#[test]
+fn a_mistake_in_a_link_names_its_type() {
+    let entry = |link: &str| format!("event_types: [{{event_type: a.b, names: A, sample: {{id: 1}}, link: '{link}'}}]");
+    one(&entry("https://app.example/{workspace}/{id}")).expect("valid");
+    assert!(
+        one(&entry("https://app.example/{di}")).unwrap_err().starts_with("a.b: link has {di}, which no sample has")
+    );
+    assert!(one(&entry("app.example/{id}")).unwrap_err().starts_with("a.b: link must begin with https://"));
+}

@@ -126,6 +126,11 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
         &["crates/core/events/contact.lifecycle.updated.yaml"],
         &["/nonexistent/types.yaml", "Cargo.toml", "crates/core/events/message.sent.json"],
     ),
+    (
+        "chat-link",
+        &["https://app.example/space/{workspace}/inbox/{contact.id}", "http://app.example:8080?tag={tag}"],
+        &["app.example/{contact.id}", "https://{workspace}.app.example/", "https://app.example/{contact.di}"],
+    ),
     ("max-event-bytes", &["1", "256KiB", "16MiB", "256KB", "1.5 MiB"], &["0", "17MiB", "256XB", "MiB"]),
     ("id-conflicts", &["discard", "reject"], &["deliver"]),
     ("dedupe-window", &["1h"], &["0s", "1"]),

@@ -1,5 +1,8 @@
 //! The settings `format` and `locale`, and what they mean for other settings and for readers. No request leaves the process.
 
+use std::time::Duration;
+
+use recadero::webhook::sign::Secret;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::settings::policy::Policy;
@@ -17,6 +20,9 @@ promises!(
     no_reader_sees_or_finds_the_path_of_a_channel,
     no_attempt_shows_a_signature_of_another_body,
     the_console_preselects_the_format_and_offers_it_after_a_refusal,
+    discord_is_asked_to_confirm_a_message_unless_200_is_a_failure,
+    the_console_shows_the_rate_of_the_channel,
+    the_check_of_signatures_builds_the_message_of_the_time_of_the_request,
 );
 
 const SLACK: &str = "https://hooks.slack.com/services/T0/B0/s3cr3t";
@@ -52,7 +58,10 @@ async fn the_format_is_never_guessed_and_the_language_is_that_of_the_workspace(k
         assert_eq!(json!([shown["format"], shown["locale"]]), expected, "{patch}");
     }
     test(&service, &path, 200, "ok").await;
-    assert_eq!(last_body(&service)["text"], "Nuevo mensaje entrante · Ana Lim por Facebook: \"hi\"");
+    assert_eq!(
+        last_body(&service)["text"],
+        "Prueba con datos inventados · Nuevo mensaje entrante · Ana Lim por Facebook: \"hi\""
+    );
     for refused in
         [r#"{"batch": {}}"#, r#"{"format": "irc"}"#, r#"{"locale": "fr"}"#, r#"{"url": "https://hooks.slack.com/…"}"#]
     {
@@ -171,4 +180,68 @@ async fn the_console_preselects_the_format_and_offers_it_after_a_refusal(kind: S
     let overview = browser.get(&path.replace("/v1", "/console")).await.text;
     let form = browser.get(&link(&overview, "Send readable messages to Slack").unwrap()).await.text;
     assert!(form.contains(r#"value="slack" selected"#) && form.contains("What your team sees in Slack"), "{form}");
+}
+
+async fn discord_is_asked_to_confirm_a_message_unless_200_is_a_failure(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    for (query, success, expected) in [
+        ("", Value::Null, Some("wait=true")),
+        ("?thread_id=7", Value::Null, Some("thread_id=7&wait=true")),
+        ("?wait=false&thread_id=7", json!([200, 204]), Some("thread_id=7&wait=true")),
+        ("", json!([204]), None),
+    ] {
+        let url = format!("https://discord.com/api/webhooks/1/x{query}");
+        let path = create(&service, &url, json!("discord")).await;
+        assert_eq!(service.patch(&path, &json!({"success": success}).to_string()).await.body["url"], url);
+        let attempt = test(&service, &path, 200, r#"{"content": "what Ana wrote"}"#).await;
+        assert_eq!(service.receivers.requests.lock().unwrap().last().unwrap().url.query(), expected);
+        assert!(!attempt.to_string().contains("what Ana wrote"), "{attempt}");
+    }
+}
+
+async fn the_console_shows_the_rate_of_the_channel(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let form = browser.get("/console/workspaces/acme/endpoints/new").await;
+    let workflow = "https://hooks.slack.com/triggers/T0/1/s3cr3t";
+    for (url, own_rate, expected) in [
+        (SLACK, "", "1 event per second"),
+        (workflow, "", "10 events in 60 seconds"),
+        (workflow, "3", "3 events per second"),
+    ] {
+        let fields = [("url", url), ("rate_events", own_rate)];
+        let preview = browser.send(&form, "/console/workspaces/acme/endpoints/preview", &fields).await.text;
+        assert!(preview.contains(&format!("This channel gets at most {expected}.")), "{preview}");
+    }
+
+    // The rate follows from the path, which a reader does not see.
+    let path = create(&service, workflow, json!("slack")).await;
+    let mut reader = Browser::of(&service, "acme", true).await;
+    let settings = reader.get(&format!("{}/settings", path.replace("/v1", "/console"))).await.text;
+    assert!(settings.contains("10 events in 60 seconds") && !settings.contains("s3cr3t"), "{settings}");
+}
+
+async fn the_check_of_signatures_builds_the_message_of_the_time_of_the_request(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let endpoint = json!({"url": SLACK, "events": ["*"], "format": "slack"});
+    let created = service.post(ENDPOINTS, &endpoint.to_string()).await.body;
+    let path = format!("{ENDPOINTS}/{}", created["id"].as_str().unwrap());
+    let secret = Secret::parse(created["secret"].as_str().unwrap()).unwrap();
+    service.append_body(&path, "e1", "{}").await;
+    let received_at = service.get(&path).await.body["backlog"]["oldest_at"].as_str().unwrap().to_owned();
+    let sent_seconds = recadero_api::request::time::unix_ms("at", &received_at).unwrap() / 1_000 + 600;
+    service.pass(Duration::from_secs(86_400));
+
+    let title = "Delayed by 10 minutes · New outgoing message";
+    let plain = |kind: &str, text: &str| json!({"type": kind, "text": {"type": "plain_text", "text": text}});
+    let sent = json!({
+        "text": format!("{title} · e1"), "blocks": [plain("header", title), plain("section", "e1")],
+        "mrkdwn": false, "unfurl_links": false, "unfurl_media": false,
+    });
+    let signature = secret.sign_body(sent.to_string().as_bytes());
+    let headers = json!({
+        "webhook-id": "e1", "webhook-timestamp": sent_seconds.to_string(), "x-webhook-signature": signature.as_str(),
+    });
+    let checked = service.post(&format!("{path}/verify"), &json!({"headers": headers, "body": "{}"}).to_string()).await;
+    assert_eq!(checked.body["x_webhook_signature"]["mistake"], "body_changed", "{checked:?}");
 }

@@ -35,6 +35,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("preset", &["mission"]),
     ("built-in-event-types", &["none"]),
     ("all-includes-unknown", &["all"]),
+    ("chat-link", &["https://u:sw0rdfish@app.example/", "https://app.example/{contact.di}"]),
     ("recover-by-default", &["always"]),
     ("console-wording", &["shop"]),
     ("console-menu-path", &["two\nlines"]),

@@ -65,21 +65,26 @@ async fn a_burst_that_a_channel_slows_down_arrives_whole_and_in_order() {
 #[tokio::test]
 async fn the_message_of_an_operator_is_signed_and_resent_and_a_deleted_channel_is_disabled() {
     let types = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/core/events/platform.yaml");
-    let service = Service::start(&[("RECADERO_EVENT_TYPES_FILE", types)]).await;
+    let link = "https://app.example/space/{workspace}/inbox/{contact.id}";
+    let service = Service::start(&[("RECADERO_EVENT_TYPES_FILE", types), ("RECADERO_CHAT_LINK", link)]).await;
     let channel = Receiver::with_responses(vec![Response::status(202), Response::status(404)]).await;
     let endpoint = service
         .connect_with("acme", json!({"url": channel.url(), "events": ["*"], "format": "teams", "locale": "es"}))
         .await;
-    service.publisher.events([("call.ended", "acme", "e1", &br#"{"contact":{"firstName":"Ana"}}"#[..])]).await;
+    service.publisher.events([("call.ended", "acme", "e1", &br#"{"contact":{"id":7,"firstName":"Ana"}}"#[..])]).await;
     let first = channel.wait_for(1, TIMEOUT).await.remove(0);
     assert!(first.text().contains("Llamada con Ana") && !first.text().contains("Duración"), "{}", first.text());
+    assert!(first.text().contains(r#""https://app.example/space/acme/inbox/7""#), "{}", first.text());
     let signature = Secret::from_text(&endpoint.secret).sign_body(&first.body);
     assert_eq!(first.header("x-webhook-signature"), Some(signature.as_str()));
 
     service.until_idle(&endpoint).await;
     service.call_endpoint(&endpoint, "POST", "/events/e1/resend", json!({})).await;
     service.until_endpoint(&endpoint, "it is disabled", |shown| shown["disabled"]["reason"] == "gone").await;
-    assert_eq!(channel.requests()[1].body, first.body);
+    assert_eq!(
+        channel.requests()[1].text(),
+        first.text().replace("Llamada Fin", "Evento anterior, reenviado · Llamada Fin")
+    );
     assert!(service.get_endpoint(&endpoint).await["last_attempt"].to_string().contains("no channel at this URL"));
 }
 

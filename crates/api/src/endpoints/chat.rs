@@ -4,6 +4,7 @@
 //! configuration cannot store one.
 
 use recadero_core::ids::WorkspaceId;
+use recadero_core::settings::pace::Rate;
 use recadero_core::store::records::{Config, Endpoint};
 
 use crate::{Code, Problem, ProblemReason, Service};
@@ -39,6 +40,17 @@ pub(super) fn check(config: &Config) -> Result<(), Problem> {
 }
 
 impl Service {
+    /// The rate that is in force for an endpoint: its own, its workspace's or its chat service's.
+    pub async fn rate_in_force(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Rate>, Problem> {
+        let of_workspace = self.workspace(workspace).await?.record.rate;
+        if endpoint.config.format.is_json() {
+            return Ok(endpoint.config.rate_under(of_workspace));
+        }
+        // A service's rate can depend on the path of the URL, which may be masked in `endpoint`.
+        let stored = self.store.endpoint(workspace, &endpoint.id).await?.ok_or_else(Problem::no_endpoint)?;
+        Ok(stored.config.rate_under(of_workspace))
+    }
+
     /// Gives a chat endpoint without a language that of its workspace.
     pub(super) async fn complete_locale(&self, workspace: &WorkspaceId, config: &mut Config) -> Result<(), Problem> {
         if config.format.is_chat() && config.locale.is_none() {

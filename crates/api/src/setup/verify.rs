@@ -16,6 +16,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use recadero_core::credentials::custom_signature::CustomSignature;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::webhook::chat_body;
 use recadero_core::webhook::header_names::{
     WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_EVENT_ID, X_WEBHOOK_SIGNATURE,
@@ -211,6 +212,12 @@ struct Evidence {
 }
 
 impl Evidence {
+    /// When the request was sent, as far as it says. The text of a chat message depends on that.
+    fn sent_at(&self) -> Duration {
+        let seconds = self.headers.get(WEBHOOK_TIMESTAMP).and_then(|header| header.to_str().ok()?.parse().ok());
+        seconds.map_or(self.received, Duration::from_secs)
+    }
+
     /// The search can take a tenth of a second, in which the thread could not serve other requests.
     async fn diagnose(self) -> Result<(Self, Diagnosis), Problem> {
         let search = move || {
@@ -263,8 +270,11 @@ impl Service {
         if let Some(event) = event {
             // An event that was sent does not wait far from the front.
             let located = self.store.look_up(workspace, id, &event, FRONT).await?.found();
-            evidence.sent_body =
-                located.map(|it| chat_body::of_event(&self.event_types, &config, &it.event).unwrap_or(it.event.body));
+            if let Some(LocatedEvent { event, .. }) = located {
+                let occasion = chat_body::occasion_of(&event, evidence.sent_at());
+                let message = chat_body::of_event(&self.event_types, workspace, &config, &event, occasion);
+                evidence.sent_body = Some(message.unwrap_or(event.body));
+            }
         }
         for other in self.store.endpoints(workspace).await?.iter().filter(|other| other.id != *id) {
             let secrets = other.config.secrets.iter().map(|secret| Secret::from_text(&secret.text));

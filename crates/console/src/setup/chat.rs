@@ -12,9 +12,10 @@ use axum::response::Response;
 use axum::routing::post;
 use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
-use recadero_core::events::chat_message::ChatMessage;
+use recadero_core::events::chat_message::{ChatEvent, ChatMessage, Occasion};
 use recadero_core::ids::{EventType, WorkspaceId};
 use recadero_core::settings::body_format::BodyFormat;
+use recadero_core::settings::pace::Rate;
 use recadero_core::store::records::Config;
 use recadero_texts::Locale;
 
@@ -22,6 +23,7 @@ use crate::access::form::FormData;
 use crate::layout::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::test_event::sample_type;
+use crate::widgets::rate::RateValues;
 
 /// The values of the fields.
 #[derive(Clone, Default)]
@@ -31,6 +33,9 @@ pub struct ChatValues {
     /// Whether the format comes from the URL.
     is_suggested: bool,
     pub locale: Option<String>,
+    /// The URL and the webhook's own rate, from which the channel's rate follows.
+    url: String,
+    rate: Option<Rate>,
 }
 
 /// The part of the form below the events. It is empty for JSON.
@@ -44,6 +49,8 @@ pub struct Preview {
     languages: [&'static Texts; 2],
     language: String,
     message: Option<ChatMessage>,
+    /// The rate at which the channel gets messages, in words.
+    rate: Option<String>,
 }
 
 /// The template escapes its values.
@@ -55,11 +62,19 @@ impl ChatValues {
         let format =
             if is_suggested { BodyFormat::of_host(form.get("url")) } else { BodyFormat::parse(form.get("format")) };
         let has_locale = format.is_some_and(BodyFormat::is_chat) && !form.get("locale").is_empty();
-        Self { format, is_suggested, locale: has_locale.then(|| form.get("locale").to_owned()) }
+        let locale = has_locale.then(|| form.get("locale").to_owned());
+        let rate = RateValues::from_form(form).parse().ok().flatten();
+        Self { format, is_suggested, locale, url: form.get("url").to_owned(), rate }
     }
 
     pub fn from_config(config: &Config) -> Self {
-        Self { format: Some(config.format), is_suggested: false, locale: config.locale.clone() }
+        Self {
+            format: Some(config.format),
+            is_suggested: false,
+            locale: config.locale.clone(),
+            url: config.url.clone(),
+            rate: config.rate,
+        }
     }
 
     /// The value of the field `format`.
@@ -82,18 +97,27 @@ impl Preview {
         chat: ChatValues,
         events: &[String],
     ) -> Result<Self, Problem> {
-        let language = match chat.locale.clone() {
-            Some(own) => own,
-            None => service.workspace(workspace).await?.record.locale,
-        };
+        let record = service.workspace(workspace).await?.record;
+        let language = chat.locale.clone().unwrap_or(record.locale);
         let message = chat.format.is_some_and(BodyFormat::is_chat).then(|| {
             let events: Vec<_> = events.iter().map(|name| EventType::trusted(name.as_str())).collect();
             let event_type = sample_type(service, &events);
             let sample = service.event_types.description(event_type).map_or("", |it| it.sample.as_str());
-            ChatMessage::of(&service.event_types, &language, event_type, "test", sample.as_bytes())
+            let event = ChatEvent {
+                workspace: workspace.as_str(),
+                event_type,
+                id: "test",
+                body: sample.as_bytes(),
+                occasion: Occasion::NEWS,
+            };
+            ChatMessage::of(&service.event_types, &language, event)
         });
+        let mut config = Config::initial(chat.url.clone(), Vec::new(), 0);
+        config.format = chat.format.unwrap_or_default();
+        config.rate = chat.rate;
+        let rate = config.rate_under(record.rate).map(texts.rate.value);
         let languages = [Locale::En, Locale::Es].map(Texts::of);
-        Ok(Self { texts, chat, has_format_field: false, languages, language, message })
+        Ok(Self { texts, chat, has_format_field: false, languages, language, message, rate })
     }
 }
 

@@ -75,7 +75,7 @@ async fn settings(page: Page, at: EndpointPath, State(service): State<Arc<Servic
     let texts = page.texts;
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
-    let rate = endpoint.config.rate_under(service.workspace(&at.workspace).await?.record.rate);
+    let rate = service.rate_in_force(&at.workspace, &endpoint).await?;
     let header_names: Vec<_> = endpoint.config.headers.iter().map(|(name, _)| name.as_str()).collect();
     Ok(show(&SettingsPage {
         texts,

@@ -13,7 +13,7 @@ use recadero_api::request::path::EndpointPath;
 use recadero_api::setup::sample::EditedSample;
 use recadero_api::{Problem, Service, audit};
 use recadero_core::attempts::attempt::Outcome;
-use recadero_core::events::chat_message::ChatMessage;
+use recadero_core::events::chat_message::{ChatEvent, ChatMessage, Occasion};
 use recadero_core::ids::{EventId, EventType};
 use recadero_core::settings::subscription::is_subscribed;
 use recadero_core::store::records::{AttemptRow, Endpoint};
@@ -146,8 +146,14 @@ async fn show_event(
     let mut samples = event_names::choices(texts, &service.event_types, std::slice::from_ref(&event.event_type));
     samples.retain(|choice| service.event_types.description(&choice.event_type).is_some());
     let language = endpoint.config.locale.clone().unwrap_or_default();
-    let message =
-        || ChatMessage::of(&service.event_types, &language, &event.event_type, &event.id, event.body.as_bytes());
+    let test = ChatEvent {
+        workspace: at.workspace.as_str(),
+        event_type: &event.event_type,
+        id: &event.id,
+        body: event.body.as_bytes(),
+        occasion: Occasion::Test,
+    };
+    let message = || ChatMessage::of(&service.event_types, &language, test);
     Ok(show(&TestPage {
         message: endpoint.config.format.is_chat().then(message),
         language,

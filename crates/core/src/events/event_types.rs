@@ -25,6 +25,7 @@ use serde_json::Value;
 pub use self::known::{KNOWN_EVENT_TYPES, KnownEventType};
 pub use self::plans::PlansByType;
 pub use self::schema::relocate_references;
+use super::chat_message::LinkTemplate;
 use super::event::{RejectReason, Rejection};
 use crate::ids::{EventId, EventType};
 
@@ -166,6 +167,10 @@ pub struct EventTypes {
     has_unknown_in_all: bool,
     /// The operator's messages for chat channels, by type.
     messages: Arc<BTreeMap<String, Translations>>,
+    /// The links of chat messages, by type.
+    links: Arc<BTreeMap<String, LinkTemplate>>,
+    /// The link of the other types.
+    default_link: Option<Arc<LinkTemplate>>,
 }
 
 impl EventTypes {
@@ -213,6 +218,8 @@ impl EventTypes {
             unknown: UnknownEventTypes::default(),
             has_unknown_in_all: false,
             messages: Arc::default(),
+            links: Arc::default(),
+            default_link: None,
         }
     }
 
@@ -233,6 +240,24 @@ impl EventTypes {
     #[must_use]
     pub fn with_messages(self, messages: BTreeMap<String, Translations>) -> Self {
         Self { messages: Arc::new(messages), ..self }
+    }
+
+    /// Sets the links that types have of their own.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_links(self, links: BTreeMap<String, LinkTemplate>) -> Self {
+        Self { links: Arc::new(links), ..self }
+    }
+
+    /// Sets the link of all other types.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_default_link(self, link: Option<LinkTemplate>) -> Self {
+        Self { default_link: link.map(Arc::new), ..self }
+    }
+
+    pub(super) fn link(&self, event_type: &str) -> Option<&LinkTemplate> {
+        self.links.get(event_type).or(self.default_link.as_deref())
     }
 
     pub(super) fn message(&self, event_type: &str) -> Option<&Translations> {

@@ -88,10 +88,30 @@ impl BodyFormat {
             Self::Teams if is_in_domains(url, WORKFLOW_DOMAINS) => {
                 Some(Rate { events: 21, per_seconds: 300, burst: 4 })
             }
+            Self::Slack if is_slack_workflow(url) => Some(Rate { events: 10, per_seconds: 60, burst: 1 }),
             Self::Slack | Self::Teams => Some(Rate { events: 1, per_seconds: 1, burst: 1 }),
             // The limit is 30. At exactly that rate, one request that travels faster than another would exceed it.
             Self::Discord => Some(Rate { events: 29, per_seconds: DISCORD_PERIOD_SECONDS, burst: 1 }),
         }
+    }
+
+    /// The URL of the requests to an endpoint with this URL and this rule.
+    ///
+    /// Discord only reports that it has failed to save a message if the request has `wait=true`. It then answers 200 in place
+    /// of 204, so an endpoint that does not accept 200 goes without.
+    pub fn request_url(self, mut url: Url, success: SuccessRule) -> Url {
+        if self == Self::Discord && success.accepts(200) {
+            let pairs = url.query().unwrap_or_default().split('&');
+            let others = pairs.filter(|pair| !pair.is_empty() && pair.split('=').next() != Some("wait"));
+            let query = others.chain(["wait=true"]).collect::<Vec<_>>().join("&");
+            url.set_query(Some(&query));
+        }
+        url
+    }
+
+    /// Whether a response with this status repeats the message, and with it what a contact has written.
+    pub fn repeats_message(self, status: u16) -> bool {
+        self == Self::Discord && status == 200
     }
 
     /// The longest `Retry-After` that is believed. Discord can give it in milliseconds if the URL names no version of its
@@ -99,6 +119,10 @@ impl BodyFormat {
     pub fn retry_after_max(self) -> Duration {
         if self == Self::Discord { Duration::from_secs(DISCORD_PERIOD_SECONDS.into()) } else { Duration::MAX }
     }
+}
+
+fn is_slack_workflow(url: &str) -> bool {
+    Url::parse(url).is_ok_and(|url| url.path().starts_with("/triggers/"))
 }
 
 fn is_in_domains(url: &str, domains: &[&str]) -> bool {

@@ -16,6 +16,7 @@ use http::{HeaderName, HeaderValue};
 use serde_json::{Value, json};
 use subtle::ConstantTimeEq as _;
 
+use super::prepared_endpoints::Purpose;
 use super::sign::{KeyPair, Secret};
 use super::{PreparedEndpoints, Sender, for_owner, probe};
 use crate::attempts::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed, SuccessRule};
@@ -84,8 +85,8 @@ pub async fn send_with(
     let challenge = format!("{:032x}", rand::random::<u128>());
     let lease = probe::lease(lane, endpoint, event(&challenge, millis(at)));
     let to_sign = STANDARD.encode(rand::random::<[u8; 32]>());
-    let header = (WEBHOOK_CHALLENGE, HeaderValue::try_from(&to_sign).expect("base64 is valid in a header"));
-    let attempted = endpoints.send_with(&lease, None, Some(header), at, begin_by).await?;
+    let purpose = Purpose::Challenge(HeaderValue::try_from(&to_sign).expect("base64 is valid in a header"));
+    let attempted = endpoints.send_with(&lease, None, purpose, at, begin_by).await?;
     let is_signed = has_signed(&to_sign, &attempted, &lease, millis(at));
     let confirmed = if is_signed { Ok(()) } else { check(&challenge, &attempted, success) };
     if let Err(Unconfirmed { status, .. }) = &confirmed {

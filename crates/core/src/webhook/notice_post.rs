@@ -146,7 +146,7 @@ impl NoticePost {
     }
 
     fn slack(&self) -> Value {
-        chat_body::slack(&self.title, &self.text, &self.title, self.link.as_deref())
+        chat_body::slack(&self.title, &self.text, self.link.as_deref())
     }
 
     fn teams(&self) -> Value {

@@ -7,16 +7,18 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
+use http::HeaderValue;
 use http::header::USER_AGENT;
-use http::{HeaderName, HeaderValue};
 use lru::LruCache;
 use parking_lot::Mutex;
 use url::Url;
 
 use super::access_tokens::AccessTokens;
 use super::batch::Batch;
+use super::challenge::WEBHOOK_CHALLENGE;
 use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
+use super::probe::test_header;
 use super::sign::{KeyPair, Secret};
 use super::{Request, Sender, authorization, chat_body};
 use crate::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
@@ -24,9 +26,11 @@ use crate::attempts::remark::Remark;
 use crate::clock::millis;
 use crate::credentials::custom_signature::CustomSignature;
 use crate::credentials::receiver_auth::ReceiverAuth;
+use crate::events::chat_message::Occasion;
 use crate::events::event_types::EventTypes;
 use crate::ids::EndpointId;
 use crate::settings::policy::Policy;
+use crate::settings::success::SuccessRule;
 use crate::store::lease::Lease;
 use crate::store::records::Config;
 
@@ -42,6 +46,14 @@ pub struct PreparedEndpoints {
     /// Without it, every attempt has the time limit of `sender`.
     policy: Option<Arc<Policy>>,
     event_types: Arc<EventTypes>,
+}
+
+/// What a request is for.
+pub(super) enum Purpose {
+    Delivery,
+    Test,
+    /// The verification of a URL, with the value that the receiver can sign.
+    Challenge(HeaderValue),
 }
 
 /// The two kinds are apart, so that any number of endpoints that are cheap to prepare does not evict the others.
@@ -102,7 +114,7 @@ impl PreparedEndpoints {
     ///
     /// If the resource was not available by then.
     pub async fn send(&self, lease: &Lease, at: Duration, begin_by: Duration) -> Result<FinishedAttempt, Postponed> {
-        self.send_with(lease, None, None, at, begin_by).await
+        self.send_with(lease, None, Purpose::Delivery, at, begin_by).await
     }
 
     /// The same with a batch that begins with this event, if there is one.
@@ -117,15 +129,15 @@ impl PreparedEndpoints {
         at: Duration,
         begin_by: Duration,
     ) -> Result<FinishedAttempt, Postponed> {
-        self.send_with(lease, batch, None, at, begin_by).await
+        self.send_with(lease, batch, Purpose::Delivery, at, begin_by).await
     }
 
-    /// The same with one more header.
+    /// The same for any purpose.
     pub(super) async fn send_with(
         &self,
         lease: &Lease,
         batch: Option<&Batch>,
-        header: Option<(HeaderName, HeaderValue)>,
+        purpose: Purpose,
         at: Duration,
         begin_by: Duration,
     ) -> Result<FinishedAttempt, Postponed> {
@@ -140,7 +152,11 @@ impl PreparedEndpoints {
         let traceparent = event.traceparent.as_deref().and_then(Traceparent::parse);
         let span = |trace: Traceparent| trace.attempt(&lease.lane.endpoint, &event.id, lease.attempt, at);
         let secrets = endpoint.signing_secrets(at);
-        let message = chat_body::of_event(&self.event_types, &lease.config, event);
+        let occasion = match purpose {
+            Purpose::Delivery => chat_body::occasion_of(event, at),
+            Purpose::Test | Purpose::Challenge(_) => Occasion::Test,
+        };
+        let message = chat_body::of_event(&self.event_types, &lease.lane.workspace, &lease.config, event, occasion);
         let body = batch.map(|batch| &batch.body).or(message.as_ref()).unwrap_or(&event.body);
         let input = HeaderInput {
             event: &event.id,
@@ -160,6 +176,11 @@ impl PreparedEndpoints {
         let signature = signature.as_deref().zip(Some(&lease.lane.workspace));
         let mut headers =
             headers::build_with(&input, signature, batch.map(|batch| batch.label), event.original_of(lease.seq));
+        let header = match purpose {
+            Purpose::Delivery => None,
+            Purpose::Test => test_header(&lease.config),
+            Purpose::Challenge(value) => Some((WEBHOOK_CHALLENGE, value)),
+        };
         let agent = self.policy.as_ref().and_then(|policy| Some((USER_AGENT, policy.user_agent.clone()?)));
         for (name, value) in header.into_iter().chain(agent) {
             headers.insert(name, value);
@@ -173,6 +194,10 @@ impl PreparedEndpoints {
         };
         if let AttemptResult::Response { status, excerpt } = &mut attempted.result {
             *status = lease.config.format.status_of(*status, excerpt);
+            // The log is also read by people who may not see payloads.
+            if lease.config.format.repeats_message(*status) {
+                excerpt.clear();
+            }
         }
         Ok(attempted)
     }
@@ -184,8 +209,12 @@ impl PreparedEndpoints {
         {
             return Ok(endpoint.clone());
         }
-        let endpoint =
-            Arc::new(PreparedEndpoint::new(&lease.lane.endpoint, &lease.config, &self.sender_for(&lease.config))?);
+        let sender = self.sender_for(&lease.config);
+        let success = match &self.policy {
+            Some(policy) => lease.config.success_under(policy),
+            None => lease.config.success.unwrap_or(SuccessRule::Exactly200),
+        };
+        let endpoint = Arc::new(PreparedEndpoint::new(&lease.lane.endpoint, &lease.config, &sender, success)?);
         endpoints.insert(lease.lane.endpoint.clone(), endpoint.clone());
         Ok(endpoint)
     }
@@ -219,8 +248,14 @@ impl Endpoints {
 }
 
 impl PreparedEndpoint {
-    fn new(id: &EndpointId, config: &Arc<Config>, sender: &Arc<dyn Sender>) -> Result<Self, String> {
+    fn new(
+        id: &EndpointId,
+        config: &Arc<Config>,
+        sender: &Arc<dyn Sender>,
+        success: SuccessRule,
+    ) -> Result<Self, String> {
         let url = Url::parse(&config.url).map_err(|error| format!("the endpoint's URL is invalid: {error}"))?;
+        let url = config.format.request_url(url, success);
         let secrets = config.secrets.iter().map(|secret| Secret::from_text(&secret.text)).collect();
         let key_pair = config.signing_key.as_ref().map(|key| KeyPair::parse(id.clone(), &key.private_key));
         let key_pair = key_pair.transpose().map_err(|error| error.to_string())?;

@@ -10,6 +10,7 @@ use http::{HeaderName, HeaderValue};
 
 use super::batch::Batch;
 use super::header_names::X_WEBHOOK_TEST;
+use super::prepared_endpoints::Purpose;
 use super::{PreparedEndpoints, Sender, attempt_row};
 use crate::attempts::attempt::{Outcome, Postponed, SuccessRule};
 use crate::ids::LaneId;
@@ -51,7 +52,7 @@ pub async fn probe_with(
 ) -> Result<AttemptRow, Postponed> {
     let lease = lease(lane, endpoint, event);
     let batch = lease.config.batch.map(|_| Batch::new(&lease, Vec::new(), 0));
-    let attempted = endpoints.send_with(&lease, batch.as_ref(), test_header(&lease.config), at, begin_by).await?;
+    let attempted = endpoints.send_with(&lease, batch.as_ref(), Purpose::Test, at, begin_by).await?;
     let outcome = attempted.result.outcome(success);
     if let Outcome::Failed(reason) = outcome {
         let LaneId { workspace, endpoint, .. } = &lease.lane;

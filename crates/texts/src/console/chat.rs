@@ -12,6 +12,10 @@ texts! {
             en: format!("What your team sees in {service}"),
             es: format!("Lo que ve tu equipo en {service}"),
         }
+        rate(rate: &str) {
+            en: format!("This channel gets at most {rate}. Further events wait, and arrive later."),
+            es: format!("Este canal recibe como máximo {rate}. Los demás esperan y llegan más tarde."),
+        }
         language { en: "Language of the messages", es: "Idioma de los mensajes" }
         offer(service: &str) {
             en: format!("Send readable messages to {service}"),

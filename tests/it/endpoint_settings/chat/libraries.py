@@ -7,7 +7,7 @@ import json
 import sys
 
 import discord
-from microsoft_teams.cards import AdaptiveCard, RichTextBlock, TextRun
+from microsoft_teams.cards import AdaptiveCard, OpenUrlAction, RichTextBlock, TextRun
 from slack_sdk.models.blocks import Block
 
 
@@ -19,6 +19,7 @@ def check_slack(body):
 def check_teams(body):
     card = body["attachments"][0]["content"]
     AdaptiveCard.model_validate(card)
+    assert not any(OpenUrlAction.model_validate(action).model_extra for action in card["actions"])
     for block in card["body"]:
         assert not RichTextBlock.model_validate(block).model_extra
         assert not any(TextRun.model_validate(run).model_extra for run in block["inlines"])

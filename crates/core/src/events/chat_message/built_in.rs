@@ -1,5 +1,6 @@
 //! The messages of the built-in event types. Where a value can be missing, they have a shorter sentence without it.
 
+use super::content;
 use super::template::fill;
 use super::values::Values;
 
@@ -8,22 +9,17 @@ pub fn lines(event_type: &str, language: &str, values: &Values<'_>) -> Vec<Strin
     let say = |en: &str, es: &str| fill(if language == "es" { es } else { en }, values);
     let contact = || values.text("contact");
     let on_channel = || say("{contact} on {channel.name}", "{contact} por {channel.name}").or_else(contact);
-    let quote = |source: Option<String>, path: &str| match (source, values.text(path)) {
-        (Some(source), Some(text)) => Some(format!("{source}: \"{text}\"")),
-        (source, text) => source.or(text),
-    };
-    let attachment = || {
-        values.json("message.message.attachment.type").or_else(|| values.json("attachments.0"))?;
-        say("With an attachment", "Con un archivo adjunto")
-    };
+    let quote = |source: Option<String>, path: &str| content::quote(source, values.text(path));
     let lines = match event_type {
-        "message.received" => [quote(on_channel(), "message.message.text"), attachment()],
+        "message.received" => return message(on_channel(), language, values),
         "message.sent" => {
             let sender = say("{user} to", "{user} a").or_else(|| say("To", "Para"));
             let source = sender.zip(on_channel()).map(|(sender, recipient)| format!("{sender} {recipient}"));
-            [quote(source, "message.message.text"), attachment()]
+            return message(source, language, values);
         }
-        "comment.created" => [quote(say("About {contact}", "Sobre {contact}"), "text"), attachment()],
+        "comment.created" => {
+            [quote(say("About {contact}", "Sobre {contact}"), "text"), content::attachments(values, language)]
+        }
         "conversation.opened" => [
             quote(contact(), "conversation.firstIncomingMessage"),
             say("Assigned to {contact.assignee}", "Asignada a {contact.assignee}"),
@@ -59,4 +55,13 @@ pub fn lines(event_type: &str, language: &str, values: &Values<'_>) -> Vec<Strin
         _ => [None, None],
     };
     lines.into_iter().flatten().collect()
+}
+
+/// The lines for a message between a contact and the team. `source` says who wrote to whom.
+fn message(source: Option<String>, language: &str, values: &Values<'_>) -> Vec<String> {
+    let message = values.object("message.message");
+    match content::lines(&message, language) {
+        Some(lines) => source.into_iter().chain(lines).collect(),
+        None => Vec::from_iter(content::quote(source, message.text("text"))),
+    }
 }

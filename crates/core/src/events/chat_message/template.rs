@@ -33,7 +33,8 @@ pub fn fill(line: &str, values: &Values<'_>) -> Option<String> {
     replace(line.trim(), |path| values.text(path).ok_or_else(String::new)).ok().filter(|line| !line.is_empty())
 }
 
-fn replace(line: &str, value_of: impl Fn(&str) -> Result<String, String>) -> Result<String, String> {
+/// Replaces each placeholder with the value of its path.
+pub fn replace(line: &str, mut value_of: impl FnMut(&str) -> Result<String, String>) -> Result<String, String> {
     let unpaired = || "has a brace that belongs to no placeholder; write one pair, as in {order.id}".to_owned();
     let mut text = String::new();
     let mut rest = line;

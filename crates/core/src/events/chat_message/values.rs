@@ -50,6 +50,26 @@ impl<'a> Values<'a> {
         scalar(json)
     }
 
+    /// The string, number or Boolean at a path, with every character that it has.
+    pub fn exact(&self, path: &str) -> Option<String> {
+        let json = self.json(path)?;
+        if json == "null" || json.starts_with(['{', '[']) {
+            return None;
+        }
+        if json.starts_with('"') { serde_json::from_str(json).ok() } else { Some(json.to_owned()) }
+    }
+
+    /// The members of the object at a path.
+    pub fn object(&self, path: &str) -> Self {
+        Self::of(self.json(path).unwrap_or_default().as_bytes())
+    }
+
+    /// The members of each element of the list at a path.
+    pub fn objects(&self, path: &str) -> Vec<Self> {
+        let list = elements(self.json(path).unwrap_or_default());
+        list.into_iter().map(|element| Self::of(element.get().as_bytes())).collect()
+    }
+
     fn name(&self) -> Option<String> {
         let member = |name: &str| scalar(self.json(name)?);
         join(["firstName", "lastName"].into_iter().filter_map(member), " ")
