@@ -261,8 +261,8 @@ config:
   # Maximum size of the waiting and dropped events per endpoint.
   # @schema {$ref: "#/definitions/size"}
   backlog-max-bytes: 64MiB
-  # Let a backlog grow to fifty times these two limits while Redis has free memory; recommended. Empty: false, or true with
-  # the preset if both limits have their defaults.
+  # Let a backlog grow to fifty times these two limits while Redis has free memory. Empty: true if both limits have
+  # their defaults.
   # @schema {enum: ["", "true", "false", true, false]}
   backlog-borrow: ""
   # Memory limit of each Redis primary whose maxmemory is unset or hidden, such as 4GiB.

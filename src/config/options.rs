@@ -489,7 +489,7 @@ pub struct Rules {
 #[derive(Args, Clone)]
 pub struct Catalogue {
     /// Other defaults for several options. general: any 2xx delivers, there are no plans, any event type is accepted,
-    /// failed events are held, endpoints recover by themselves, and backlogs borrow free memory
+    /// failed events are held, and endpoints recover by themselves
     #[arg(long, env = "RECADERO_PRESET", value_name = "PRESET", value_parser = [preset::GENERAL])]
     pub preset: Option<String>,
     /// Offer the nine standard event types, unless the file of event types says otherwise
@@ -546,7 +546,8 @@ pub struct Limits {
     #[arg(long, env = "RECADERO_BACKLOG_MAX_BYTES", value_name = "SIZE")]
     #[arg(default_value = "64MiB", value_parser = size(1..=1 << 40))]
     pub backlog_max_bytes: u64,
-    /// Let a backlog grow to fifty times its limits on events and bytes while Redis has free memory
+    /// Let a backlog grow to fifty times its limits on events and bytes while Redis has free memory; off by
+    /// default if you have changed either limit
     ///
     /// It needs the command INFO, storage format 7, and either maxmemory or RECADERO_REDIS_MAX_MEMORY. The age limit
     /// and RECADERO_DROPPED_MAX_EVENTS stay the same. Restoring dropped events can borrow, but a replay cannot.
@@ -554,7 +555,7 @@ pub struct Limits {
     /// A backlog that has borrowed keeps the larger limits until it is within the plain ones again, even if you turn
     /// the option off.
     #[arg(long, env = "RECADERO_BACKLOG_BORROW", value_name = "BOOL")]
-    #[arg(default_value = "false", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+    #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub backlog_borrow: bool,
     /// Memory limit of each Redis primary whose maxmemory is unset or hidden; near it, history is cut and then the largest
     /// backlogs are evicted, and at it the intake waits

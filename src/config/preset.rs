@@ -12,13 +12,12 @@ use recadero_core::settings::policy::Limits;
 pub const GENERAL: &str = "general";
 
 /// What a platform expects that has its own event types and no plans. `docs/reference/configuration.md` has this table.
-pub const GENERAL_DEFAULTS: [(&str, &str); 11] = [
+pub const GENERAL_DEFAULTS: [(&str, &str); 10] = [
     ("success", "2xx"),
     ("on-exhausted", "hold"),
     ("quota-scope", "endpoint"),
     ("recovery", "1m,5m,15m"),
     ("recover-by-default", "true"),
-    ("backlog-borrow", "true"),
     ("entitled-plans", "*"),
     ("unknown-event-types", "accept"),
     ("all-includes-unknown", "true"),
@@ -26,11 +25,12 @@ pub const GENERAL_DEFAULTS: [(&str, &str); 11] = [
     ("console-wording", "general"),
 ];
 
-/// The default that a preset gives the option with this flag. `own` has the options without the preset's values.
+/// The default of the option with this flag, if it depends on the preset or on other options. `own` has the options
+/// without such defaults.
 pub fn default_of(preset: Option<&str>, flag: &str, own: &ArgMatches) -> Option<String> {
     // An operator who has chosen a limit does not expect fifty times as much.
     if flag == "backlog-borrow" && has_own_backlog_limit(own) {
-        return None;
+        return Some("false".to_owned());
     }
     let part = GENERAL_DEFAULTS.iter().find(|(name, _)| preset == Some(GENERAL) && *name == flag);
     part.map(|(_, value)| (*value).to_owned())

@@ -59,8 +59,10 @@ const WARNING_PAUSE: Duration = Duration::from_secs(10 * 60);
 /// archive, so its storage is slow or away.
 const JOURNAL_LAG_MS_MAX: u64 = 100_000;
 
-/// The pause before borrowed memory is measured again for its gauge: for each borrower, and if none is to be expected.
+/// The pause before borrowed memory is measured again for its gauge: for each borrower, if there is none, and if
+/// none is to be expected.
 const PAUSE_PER_BORROWER: Duration = Duration::from_millis(50);
+const PAUSE_WITHOUT_BORROWERS: Duration = Duration::from_secs(10);
 const PAUSE_WITHOUT_BORROWING: Duration = Duration::from_secs(60);
 
 /// What the memory of the store requires of maintenance.
@@ -257,6 +259,7 @@ impl Memory {
         self.components.telemetry.emit(&TelemetryEvent::MemoryBorrowed { bytes });
         let pause = match u32::try_from(borrowers.len()).unwrap_or(u32::MAX) {
             0 if !self.lends => PAUSE_WITHOUT_BORROWING,
+            0 => PAUSE_WITHOUT_BORROWERS,
             count => PAUSE_PER_BORROWER * count,
         };
         self.report_borrowed_at = self.components.clock.monotonic() + pause;

@@ -40,12 +40,15 @@ fn a_catalogue_that_accepts_nothing_is_refused() {
 
 #[test]
 fn backlogs_borrow_unless_a_limit_differs_from_its_default() {
-    let borrows = |pairs: &[(&str, &str)]| {
-        with(&[pairs, &[("preset", "general")]].concat()).expect("valid").policy.backlog_borrow
-    };
-    assert!(borrows(&[]) && !with(&[]).expect("valid").policy.backlog_borrow);
-    assert!(borrows(&[("backlog-max-events", "100000"), ("backlog-max-bytes", "65536KiB")]));
-    assert!(!borrows(&[("backlog-max-events", "100001")]));
-    assert!(!borrows(&[("backlog-max-bytes", "1MiB")]));
-    assert!(borrows(&[("backlog-max-bytes", "1MiB"), ("backlog-borrow", "true")]));
+    for preset in ["", "general"] {
+        let borrows = |pairs: &[(&str, &str)]| {
+            with(&[pairs, &[("preset", preset)]].concat()).expect("valid").policy.backlog_borrow
+        };
+        assert!(borrows(&[]));
+        assert!(!borrows(&[("backlog-borrow", "false")]));
+        assert!(borrows(&[("backlog-max-events", "100000"), ("backlog-max-bytes", "65536KiB")]));
+        assert!(!borrows(&[("backlog-max-events", "100001")]));
+        assert!(!borrows(&[("backlog-max-bytes", "1MiB")]));
+        assert!(borrows(&[("backlog-max-bytes", "1MiB"), ("backlog-borrow", "true")]));
+    }
 }

@@ -44,7 +44,7 @@ pub fn of_borrowing(has_memory_limit: bool, format: u64) -> Finding {
             format!("backlogs can borrow free memory, up to {BORROW_FACTOR} times their limits"),
         );
     };
-    finding(Severity::Warning, format!("backlogs cannot borrow: RECADERO_BACKLOG_BORROW has no effect {obstacle}"))
+    finding(Severity::Warning, format!("backlogs cannot borrow free memory {obstacle}"))
 }
 
 /// What the memory is used for, and by whom. Nothing if no deliverer has reported any.

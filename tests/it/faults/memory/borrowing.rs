@@ -40,6 +40,20 @@ async fn borrowed(process: &Process) -> f64 {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn by_default_a_backlog_uses_free_memory_before_it_loses_an_event() {
+    // Together they exceed the default limit of 64 MiB.
+    const EVENTS: usize = 360;
+    let servers = Servers::start(256 * MIB).await;
+    let (process, receiver) = (servers.installation().serve().await, Receiver::ok().await);
+    create_disabled(&process, 0, &receiver).await;
+    publish(&servers.publisher, 0..1, 0..EVENTS, 200_000).await;
+    until_routed(&process, EVENTS).await;
+    assert_eq!(backlog(&process, 0).await, EVENTS as u64);
+    until("the gauge shows the loan", TIMEOUT, async || borrowed(&process).await > 0.0).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_borrowed_backlog_outlasts_a_missing_reading_a_failover_and_the_option() {
     let mut servers = Servers::start(64 * MIB).await;
     let (address, receiver) = (Proxy::to(servers.redis.port()).await, Receiver::ok().await);
