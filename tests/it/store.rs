@@ -44,6 +44,7 @@ mod redis_erasures;
 mod redis_later_data;
 mod redis_lists;
 mod redis_open;
+mod redis_overflow;
 mod redis_pauses;
 mod redis_platform;
 mod redis_repairs;

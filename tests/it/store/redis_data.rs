@@ -462,8 +462,7 @@ async fn a_step_of_maintenance_drops_a_bounded_number_of_events() {
         let line = stats.lines().find_map(|line| line.strip_prefix(&format!("cmdstat_{name}:calls=")));
         line.and_then(|line| line.split(',').next()?.parse().ok()).unwrap_or(0)
     };
-    assert_eq!(calls("lpop"), 2 * EVENTS);
-    assert!(calls("evalsha") >= 4, "{stats}");
+    assert!(calls("evalsha") >= 2 * EVENTS / 200, "{stats}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

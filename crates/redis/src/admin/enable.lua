@@ -6,7 +6,7 @@
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include dropped/dropped health/endpoint_state lanes/release lanes/backlog lanes/seek scripts/all_lanes
+--@include dropped/oldest health/endpoint_state lanes/release lanes/backlog lanes/seek scripts/all_lanes
 --@constants METADATA_BYTES_AND_RESENT
 local endpoint = endpoints[1]
 if endpoint.is_enabled == 1 then return enable_reply{} end
@@ -67,9 +67,9 @@ local function discard_some()
   if count > 0 then return count, left - count end
   local function waiting_bytes() return select(2, sum_backlog(endpoint.lanes)) end
   local bytes_min = waiting_bytes() - seeking.BYTES_PER_READ
-  local function is_next(event) return event.seq <= discard.last_seq and waiting_bytes() > bytes_min end
+  local function is_next(event, total) return event.seq <= discard.last_seq and total.bytes < seeking.BYTES_PER_READ end
   local function has_no_lease(lane) return not is_leased(lane) end
-  count = Dropped.drop_oldest(endpoint.lanes, args.limit, 'discarded', true, is_next, has_no_lease)
+  count = Oldest.drop(endpoint.lanes, args.limit, 'discarded', true, is_next, has_no_lease)
   local is_step_full = count == args.limit or waiting_bytes() <= bytes_min
   return count, is_step_full and math.max(0, left - count)
 end

@@ -55,7 +55,7 @@ local function merge(lane, events)
   local head = EventList.metadata(lane.queue, 0)
   if head and seq_of(head) < oldest_seq then end_lease(lane) else clear_head(lane) end
   while head and seq_of(head) < events[1].seq do
-    local metadata, body = EventList.take(lane.queue, 0)
+    local metadata, body = EventList.take_first(lane.queue)
     ahead[#ahead + 1] = {metadata = metadata, body = body}
     head = EventList.metadata(lane.queue, 0)
   end

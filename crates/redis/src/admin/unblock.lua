@@ -22,7 +22,7 @@ else
   if not has_failed then return false end
   -- A damaged list would lose the event.
   DroppedList.sizes(lane.endpoint)
-  Dropped.drop_event(lane, true, 'discarded', true)
+  Dropped.drop_head(lane, 'discarded')
   Outbox.count_drops(lane.endpoint, 'discarded', 1)
 end
 if lane.waiting_events == 0 then

@@ -6,17 +6,20 @@
 --
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
 -- `RESENT_DROP_SUFFIX` follows that of a resent copy, whose event may have been delivered.
+--
+-- A limit drops hundreds of events in a step, while the intake waits. So these functions take lists of events, and write each
+-- key once. A list has at most `CHUNK` events.
 --@include lanes/queue outbox/outbox dropped/dropped_list dropped/drop_warnings lanes/backlog_warnings dropped/loss
 --@include journal/journal
 --@records drop requeued
 --@constants ORIGINAL_SEQ_PREFIX RECORDS_COPIES_MARK RESENT_DROP_SUFFIX
 local Dropped = {}
 
--- Removes an id from the bodies and indexes of the dropped list, as far as these have the right types.
-function Dropped.unlist(endpoint, id)
-  redis.pcall('HDEL', endpoint.dropped_bodies, id)
-  redis.pcall('ZREM', endpoint.dropped_by_number, id)
-  redis.pcall('ZREM', endpoint.dropped_by_time, id)
+-- Removes ids from the bodies and indexes of the dropped list, as far as these have the right types.
+function Dropped.unlist(endpoint, ...)
+  redis.pcall('HDEL', endpoint.dropped_bodies, ...)
+  redis.pcall('ZREM', endpoint.dropped_by_number, ...)
+  redis.pcall('ZREM', endpoint.dropped_by_time, ...)
 end
 
 -- Takes an event out of the dropped list. Returns its metadata, or nil.
@@ -29,6 +32,7 @@ function Dropped.remove_entry(endpoint, id)
   local list = DroppedList.of(endpoint)
   if list.discarded > 0 and read_dropped_event(entry).reason == 'discarded' then list.discarded = list.discarded - 1 end
   DroppedList.resize(endpoint, -1, -read_metadata(metadata).bytes)
+  DroppedList.save(endpoint)
   return metadata
 end
 
@@ -58,6 +62,7 @@ function Dropped.recount(endpoint)
   end
   list.discarded = discarded
   DroppedList.resize(endpoint, events - list.events, bytes - list.bytes)
+  DroppedList.save(endpoint)
   return true
 end
 
@@ -69,33 +74,49 @@ function Dropped.repair(endpoint)
   return do_keys_agree and entries ~= DroppedList.of(endpoint).events and Dropped.recount(endpoint)
 end
 
--- Deletes an event of the dropped list because of a limit.
-function Dropped.lose(endpoint, id, has_expired)
-  local text = call('HGET', endpoint.dropped, id)
-  if not text then
-    -- Something other than Recadero has deleted the entry.
-    Dropped.unlist(endpoint, id)
-    Dropped.recount(endpoint)
-    return
-  end
-  local entry = read_dropped_event(text)
-  Dropped.delete(endpoint, id)
-  if entry.reason ~= 'discarded' then count_gone(endpoint, read_metadata(entry.metadata), has_expired) end
+-- Deletes events of the dropped list because of a limit, in the order of their ids. With `is_needed`, it goes on only while
+-- that returns true. Returns how many ids it has examined, and how many of them had an entry.
+function Dropped.lose(endpoint, ids, has_expired, is_needed)
+  if #ids == 0 then return 0, 0 end
+  local list = DroppedList.of(endpoint)
+  local texts = call('HMGET', endpoint.dropped, unpack(ids))
+  local examined, lost = 0, {}
+  repeat
+    examined = examined + 1
+    if texts[examined] then
+      local entry = read_dropped_event(texts[examined])
+      local event = read_metadata(entry.metadata)
+      lost[#lost + 1] = event
+      if list.discarded > 0 and entry.reason == 'discarded' then list.discarded = list.discarded - 1 end
+      DroppedList.resize(endpoint, -1, -event.bytes)
+      if entry.reason ~= 'discarded' then count_gone(endpoint, event, has_expired) end
+    end
+  until examined == #ids or is_needed and not is_needed()
+  call('HDEL', endpoint.dropped, unpack(ids, 1, examined))
+  Dropped.unlist(endpoint, unpack(ids, 1, examined))
+  save_gone(endpoint)
+  release_bodies(endpoint.workspace.partition, lost)
+  -- Something other than Recadero has deleted an entry.
+  if #lost < examined then Dropped.recount(endpoint) end
+  return examined, #lost
 end
 
--- Makes room in the dropped list. The next visit of maintenance reports how often that was needed. Returns false if it has
--- only corrected the record.
-function Dropped.delete_oldest(endpoint)
-  if Dropped.recount(endpoint) then return false end
-  -- If the index is deleted or damaged, any entry makes room.
-  local id = redis.pcall('ZRANGE', endpoint.dropped_by_number, 0, 0)[1] or call('HRANDFIELD', endpoint.dropped)
-  if not endpoint.is_evicted and call('HEXISTS', endpoint.dropped, id) == 1 then
+-- Makes room in the dropped list, by up to `wanted` events and as long as `is_needed` says. The next visit of maintenance
+-- reports how often that was needed. Returns the number of events, which is 0 if it has only corrected the record.
+function Dropped.delete_oldest(endpoint, wanted, is_needed)
+  if Dropped.recount(endpoint) then return 0 end
+  wanted = math.min(wanted, CHUNK)
+  local ids = redis.pcall('ZRANGE', endpoint.dropped_by_number, 0, wanted - 1)
+  -- If the index is deleted or damaged, any entries make room.
+  if #ids == 0 then ids = call('HRANDFIELD', endpoint.dropped, wanted) end
+  local examined, lost = Dropped.lose(endpoint, ids, false, is_needed)
+  if lost > 0 and not endpoint.is_evicted then
     local list = DroppedList.of(endpoint)
-    list.overflowed = list.overflowed + 1
+    list.overflowed = list.overflowed + lost
+    DroppedList.save(endpoint)
     request_visit(endpoint)
   end
-  Dropped.lose(endpoint, id)
-  return true
+  return examined
 end
 
 -- Returns the number that an event had first.
@@ -103,22 +124,57 @@ function Dropped.original_seq_of(event)
   return tonumber(string.match(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '(%d+)')) or event.seq
 end
 
--- The list has one entry for each id. An event takes the place of its own copy, or of another event, which is then lost.
-function Dropped.add_entry(endpoint, event, metadata, body, reason)
-  local listed = call('HGET', endpoint.dropped, event.id)
-  if listed then
-    local is_same = Dropped.original_seq_of(read_metadata(DroppedList.metadata_of(listed))) == Dropped.original_seq_of(event)
-    if is_same then Dropped.delete(endpoint, event.id) else Dropped.lose(endpoint, event.id) end
-  end
-  call('HSET', endpoint.dropped, event.id, make_dropped_event(now, reason, metadata))
-  if event.body_id == NO_SHARED_BODY then call('HSET', endpoint.dropped_bodies, event.id, body) end
-  call('ZADD', endpoint.dropped_by_number, event.seq, event.id)
-  call('ZADD', endpoint.dropped_by_time, now_text, event.id)
+-- Adds events whose ids the dropped list does not have, and then enforces its limit.
+function Dropped.write_entries(endpoint, events, reason)
+  if #events == 0 then return end
   local list = DroppedList.of(endpoint)
+  local entries, bodies, by_number, by_time = {}, {}, {}, {}
+  for i, event in ipairs(events) do
+    entries[2 * i - 1], entries[2 * i] = event.id, make_dropped_event(now, reason, event.metadata)
+    by_number[2 * i - 1], by_number[2 * i] = decimal(event.seq), event.id
+    by_time[2 * i - 1], by_time[2 * i] = now_text, event.id
+    if event.body_id == NO_SHARED_BODY then
+      bodies[#bodies + 1] = event.id
+      bodies[#bodies + 1] = event.body
+    end
+    DroppedList.resize(endpoint, 1, event.bytes)
+  end
+  call_with_all('HSET', endpoint.dropped, entries)
+  call_with_all('HSET', endpoint.dropped_bodies, bodies)
+  call_with_all('ZADD', endpoint.dropped_by_number, by_number)
+  call_with_all('ZADD', endpoint.dropped_by_time, by_time)
   if reason ~= 'discarded' and list.unwarned_since_ms == 0 then list.unwarned_since_ms = now end
-  if reason == 'discarded' then list.discarded = list.discarded + 1 end
-  DroppedList.resize(endpoint, 1, event.bytes)
-  while DroppedList.of(endpoint).events > policy.dropped_events do Dropped.delete_oldest(endpoint) end
+  if reason == 'discarded' then list.discarded = list.discarded + #events end
+  DroppedList.save(endpoint)
+  while list.events > policy.dropped_events do Dropped.delete_oldest(endpoint, list.events - policy.dropped_events) end
+end
+
+-- The list has one entry for each id. An event takes the place of its own copy, or of another event, which is then lost.
+function Dropped.free_id_of(endpoint, event)
+  local listed = call('HGET', endpoint.dropped, event.id)
+  if not listed then return end
+  local is_same = Dropped.original_seq_of(read_metadata(DroppedList.metadata_of(listed))) == Dropped.original_seq_of(event)
+  if is_same then Dropped.delete(endpoint, event.id) else Dropped.lose(endpoint, {event.id}) end
+end
+
+-- Adds events to the dropped list. Each also has `metadata` and `body`.
+function Dropped.add_entries(endpoint, events, reason)
+  if #events == 0 then return end
+  local ids = {}
+  for i, event in ipairs(events) do ids[i] = event.id end
+  local listed = call('HMGET', endpoint.dropped, unpack(ids))
+  local unwritten, is_added = {}, {}
+  for i, event in ipairs(events) do
+    if listed[i] or is_added[event.id] then
+      -- The events before it can push the other one out of the list.
+      Dropped.write_entries(endpoint, unwritten, reason)
+      unwritten = {}
+      Dropped.free_id_of(endpoint, event)
+    end
+    unwritten[#unwritten + 1] = event
+    is_added[event.id] = true
+  end
+  Dropped.write_entries(endpoint, unwritten, reason)
 end
 
 -- Moves the kept payloads in front of the queue to the list `kept`, so that the head is the first event of the queue. If that
@@ -133,18 +189,23 @@ function Dropped.set_kept_aside(lane)
   if excess > 0 then delete_oldest(lane.endpoint, lane.kept, excess) end
 end
 
--- Takes the head out of a lane, or the first event behind its followers. Returns it, its metadata and its body.
-function Dropped.remove_event(lane, is_head)
+-- Takes events out of a lane: its first ones, or the first ones behind the head and its followers. With `keep`, each gets its
+-- `metadata` and `body`.
+function Dropped.remove_events(lane, events, is_head, keep)
   Dropped.set_kept_aside(lane)
-  local endpoint = lane.endpoint
-  local metadata, body = EventList.take(lane.queue, is_head and 0 or 1 + lane.followers)
-  local event = read_metadata(metadata)
-  count_waiting(endpoint, -1)
-  lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - event.bytes)
+  local position = is_head and 0 or 1 + lane.followers
+  local elements = keep and EventList.read(lane.queue, position, #events)
+  local bytes = 0
+  for i, event in ipairs(events) do
+    bytes = bytes + event.bytes
+    if keep then event.metadata, event.body = EventList.event_in(elements, i - 1) end
+  end
+  EventList.delete(lane.queue, position, #events)
+  count_waiting(lane.endpoint, -#events)
+  lane.waiting_events, lane.waiting_bytes = lane.waiting_events - #events, math.max(0, lane.waiting_bytes - bytes)
   lane.changed = true
   if is_head then clear_head(lane) end
-  request_visit(endpoint)
-  return event, metadata, body
+  request_visit(lane.endpoint)
 end
 
 -- Deletes the first waiting events of a lane, which have this many bytes. The caller releases their shared bodies.
@@ -162,31 +223,68 @@ function Dropped.journal_drop(endpoint, drop)
   if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end
 end
 
--- Drops the head of a lane, or the first event behind its followers. `keep` adds it to the dropped list.
---
--- If that list is damaged, the event counts as lost. A refusal would let a backlog fill Redis, or have an exhausted event sent
--- again and again. Callers that can wait for the repair check the keys first.
-function Dropped.drop_event(lane, is_head, reason, keep)
-  keep = keep and DroppedList.is_readable(lane.endpoint)
-  local endpoint = lane.endpoint
-  local event, metadata, body = Dropped.remove_event(lane, is_head)
-  if reason ~= 'discarded' and not is_erased(event) then
-    DropWarnings.warn_of_drop(endpoint)
-    if keep and (reason == 'backlog_events' or reason == 'backlog_age') then warn_of_being_full(endpoint) end
-    if not keep then count_gone(endpoint, event) end
+-- Adds events to the history of drops, and to the journal.
+function Dropped.write_history(endpoint, events, reason)
+  local partition = endpoint.workspace.partition
+  local is_collected_by_caller = partition.unwritten
+  partition.unwritten = partition.unwritten or {}
+  local drops = {}
+  for i, event in ipairs(events) do
+    local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
+    local suffix = event.resent == 1 and policy.marks_resent_drops == 1 and RESENT_DROP_SUFFIX or ''
+    drops[i] = drop .. suffix
+    Dropped.journal_drop(endpoint, drop)
   end
-  local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
-  local suffix = event.resent == 1 and policy.marks_resent_drops == 1 and RESENT_DROP_SUFFIX or ''
   -- Maintenance reports a damaged history.
-  local length = redis.pcall('RPUSH', endpoint.drops, drop .. suffix)
-  if type(length) == 'number' and length > policy.log_events then call('LPOP', endpoint.drops) end
-  Dropped.journal_drop(endpoint, drop)
-  if keep and not is_erased(event) then
-    Dropped.add_entry(endpoint, event, metadata, body, reason)
-  else
-    release_body(endpoint.workspace.partition, event.body_id)
+  local length = redis.pcall('RPUSH', endpoint.drops, unpack(drops))
+  if type(length) == 'number' and length > policy.log_events then
+    call('LTRIM', endpoint.drops, math.min(#drops, length - policy.log_events), -1)
   end
-  return event
+  if is_collected_by_caller then return end
+  write_journal(partition, partition.unwritten)
+  partition.unwritten = nil
+end
+
+-- Warns the owner of events that are about to be dropped.
+function Dropped.warn(endpoint, events, reason, keep)
+  if reason == 'discarded' then return end
+  for _, event in ipairs(events) do
+    if not is_erased(event) then
+      DropWarnings.warn_of_drop(endpoint)
+      if keep and (reason == 'backlog_events' or reason == 'backlog_age') then warn_of_being_full(endpoint) end
+      return
+    end
+  end
+end
+
+-- Records events that have left their lanes. `keep` adds them to the dropped list.
+--
+-- If that list is damaged, callers do not keep them, and they count as lost. A refusal would let a backlog fill Redis, or have
+-- an exhausted event sent again and again. Callers that can wait for the repair check the keys first.
+function Dropped.record(endpoint, events, reason, keep)
+  Dropped.write_history(endpoint, events, reason)
+  local kept, deleted = {}, {}
+  for _, event in ipairs(events) do
+    if keep and not is_erased(event) then
+      kept[#kept + 1] = event
+    else
+      deleted[#deleted + 1] = event
+      if reason ~= 'discarded' and not is_erased(event) then count_gone(endpoint, event) end
+    end
+  end
+  if not keep then save_gone(endpoint) end
+  Dropped.add_entries(endpoint, kept, reason)
+  release_bodies(endpoint.workspace.partition, deleted)
+end
+
+-- Moves the head of a lane to the dropped list, and returns it.
+function Dropped.drop_head(lane, reason)
+  local events = {read_metadata(waiting_metadata(lane, 0))}
+  local keep = DroppedList.is_readable(lane.endpoint)
+  Dropped.warn(lane.endpoint, events, reason, keep)
+  Dropped.remove_events(lane, events, true, keep)
+  Dropped.record(lane.endpoint, events, reason, keep)
+  return events[1]
 end
 
 -- Raises an error if a key that an event needs to wait again has the wrong type. A later error would lose the event.
@@ -200,43 +298,4 @@ end
 function Dropped.record_requeued(endpoint, earlier_seq, seq, event)
   if policy.records_copies == 0 then return end
   journal_of_endpoint(endpoint, 'r ', make_requeued(earlier_seq, seq, event.event_type, event.id))
-end
-
--- Returns the first event of a lane that can be dropped, or nil. Events that were leased are skipped, unless
--- `can_drop_leased` says otherwise.
-function Dropped.first_droppable(lane, can_drop_leased)
-  local is_head = lane.attempt == NO_ATTEMPT or can_drop_leased(lane)
-  local metadata = waiting_metadata(lane, is_head and 0 or 1 + lane.followers)
-  if not metadata then return nil end
-  local event = read_metadata(metadata)
-  event.is_head = is_head
-  return event
-end
-
--- Names of lanes that lost their last event.
-local emptied_lanes = {}
-
--- Drops up to `limit` events for which `must_drop` is true, oldest first, and announces them. The lanes belong to one endpoint.
--- Returns how many were dropped.
-function Dropped.drop_oldest(some_lanes, limit, reason, keep, must_drop, can_drop_leased)
-  if limit <= 0 then return 0 end
-  local first, count = {}, 0
-  for _, lane in ipairs(some_lanes) do first[lane] = Dropped.first_droppable(lane, can_drop_leased) end
-  while count < limit do
-    local oldest
-    for _, lane in ipairs(some_lanes) do
-      local is_older = first[lane] and (not oldest or first[lane].seq < first[oldest].seq)
-      if is_older and must_drop(first[lane]) then oldest = lane end
-    end
-    if not oldest then break end
-    Dropped.drop_event(oldest, first[oldest].is_head, reason, keep)
-    count = count + 1
-    if oldest.waiting_events == 0 then
-      set_state(oldest, IDLE)
-      emptied_lanes[#emptied_lanes + 1] = lane_name(oldest)
-    end
-    first[oldest] = Dropped.first_droppable(oldest, can_drop_leased)
-  end
-  if count > 0 then Outbox.count_drops(some_lanes[1].endpoint, reason, count) end
-  return count
 end

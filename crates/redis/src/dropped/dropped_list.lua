@@ -11,13 +11,13 @@ end
 
 function DroppedList.save(endpoint) call('HSET', endpoint.key, 'dropped', pack_dropped_list(endpoint.dropped_list)) end
 
+-- The caller saves the record.
 function DroppedList.resize(endpoint, events, bytes)
   local list = DroppedList.of(endpoint)
   -- After damage, the record can be lower than what the list has.
   list.events = math.max(0, list.events + events)
   list.bytes = list.events > 0 and math.max(0, list.bytes + bytes) or 0
   if list.events == 0 then list.unwarned_since_ms = 0 end
-  DroppedList.save(endpoint)
 end
 
 -- Returns the number of entries, of bodies, and of ids in each index. Raises an error if a key has the wrong type.

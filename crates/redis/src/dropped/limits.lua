@@ -1,29 +1,30 @@
 -- Reduces the backlog and the dropped list of an endpoint.
---@include dropped/dropped lanes/backlog memory_pressure/borrowing lanes/release
+--@include dropped/oldest lanes/backlog memory_pressure/borrowing lanes/release
 
 -- Removes up to `limit` events, until the endpoint is within both maximums. `limited` is the result of `limited_lanes`. With
 -- `only_borrowed`, what is within the plain limits stays.
 local function reduce_backlog(endpoint, limited, limit, events_max, bytes_max, only_borrowed)
   local function never() return false end
   local function always() return true end
-  local function exceeds_bytes()
-    return stored_bytes(endpoint, limited) > bytes_max and (not only_borrowed or exceeds_plain_limits(endpoint, limited))
-  end
-  local function can_delete_dropped()
-    return DroppedList.of(endpoint).events > 0 and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)
-  end
   local events_before, bytes_before = sum_backlog(limited), stored_bytes(endpoint, limited)
+  local for_events = Oldest.drop(limited, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
 
-  local for_events =
-    Dropped.drop_oldest(limited, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
+  local list = DroppedList.of(endpoint)
+  local waiting_events, waiting_bytes = sum_backlog(limited)
+  local function must_delete_dropped()
+    local bytes = waiting_bytes + list.bytes
+    return list.events > 0 and bytes > bytes_max and (not only_borrowed or bytes > policy.backlog_bytes)
+  end
   local deleted = 0
-  while for_events + deleted < limit and can_delete_dropped() and exceeds_bytes() do
-    if Dropped.delete_oldest(endpoint) then deleted = deleted + 1 end
+  while for_events + deleted < limit and must_delete_dropped() do
+    deleted = deleted + Dropped.delete_oldest(endpoint, limit - for_events - deleted, must_delete_dropped)
   end
-  local for_bytes = 0
-  if not can_delete_dropped() then
-    for_bytes = Dropped.drop_oldest(limited, limit - for_events - deleted, 'backlog_bytes', false, exceeds_bytes, never)
+
+  local function must_drop_waiting(_, total)
+    local events, bytes = waiting_events - total.events, waiting_bytes + list.bytes - total.bytes
+    return bytes > bytes_max and (not only_borrowed or events > policy.backlog_events or bytes > policy.backlog_bytes)
   end
+  local for_bytes = Oldest.drop(limited, limit - for_events - deleted, 'backlog_bytes', false, must_drop_waiting, never)
   local freed_bytes = bytes_before - stored_bytes(endpoint, limited)
   set_bounds(endpoint, endpoint.lanes)
   save_and_release()

@@ -14,7 +14,7 @@ local function warn_of_loss(endpoint, loss)
 end
 
 -- Counts an event that is no longer stored, although the owner has not asked for that. Of an expiry, the owner was warned
--- beforehand.
+-- beforehand. The caller ends with `save_gone`.
 local function count_gone(endpoint, event, has_expired)
   local list = DroppedList.of(endpoint)
   list.gone, list.gone_seq = list.gone + 1, math.max(list.gone_seq, event.seq)
@@ -32,5 +32,14 @@ local function count_gone(endpoint, event, has_expired)
   if event.resent == 1 then loss.copies = loss.copies + 1 end
   if endpoint.is_enabled == 0 then loss.epoch = epoch end
   if not has_expired then warn_of_loss(endpoint, loss) end
-  call('HSET', endpoint.key, 'dropped', pack_dropped_list(list), 'loss', pack_loss(loss))
+end
+
+-- Writes the record of the dropped list, and what `count_gone` has counted.
+local function save_gone(endpoint)
+  local list = pack_dropped_list(DroppedList.of(endpoint))
+  if endpoint.loss then
+    call('HSET', endpoint.key, 'dropped', list, 'loss', pack_loss(endpoint.loss))
+  else
+    call('HSET', endpoint.key, 'dropped', list)
+  end
 end

@@ -2,7 +2,7 @@
 --
 -- These functions count in events. The first has the position 0, and the last also -1. The fast path calculates with
 -- `ELEMENTS_PER_EVENT` instead, because Redis would create the functions on each call.
---@include scripts/time scripts/policy
+--@include scripts/time scripts/policy scripts/chunks
 --@constants ELEMENTS_PER_EVENT
 local EventList = {}
 
@@ -40,15 +40,8 @@ function EventList.push_front(list, metadata, body) call('LPUSH', list, body, me
 
 function EventList.push_back(list, metadata, body) call('RPUSH', list, metadata, body) end
 
--- Takes an event out of the list. Returns its metadata and body.
-function EventList.take(list, position)
-  if position == 0 then return EventList.event_in(call('LPOP', list, ELEMENTS_PER_EVENT), 0) end
-  local metadata, body = EventList.get(list, position)
-  -- Redis removes from the middle of a list only by value.
-  EventList.replace(list, position, 'removed', 'removed')
-  call('LREM', list, ELEMENTS_PER_EVENT, 'removed')
-  return metadata, body
-end
+-- Takes the first event out of the list. Returns its metadata and body.
+function EventList.take_first(list) return EventList.event_in(call('LPOP', list, ELEMENTS_PER_EVENT), 0) end
 
 -- Moves the first events to the end of another list.
 function EventList.move_first(list, count, other)
@@ -56,6 +49,15 @@ function EventList.move_first(list, count, other)
 end
 
 function EventList.delete_first(list, count) call('LTRIM', list, ELEMENTS_PER_EVENT * count, -1) end
+
+-- Deletes events from a position on. Redis removes from the middle of a list only by value, so those before it are put back.
+function EventList.delete(list, position, count)
+  local front = position > 0 and EventList.read(list, 0, position) or {}
+  EventList.delete_first(list, position + count)
+  local reversed = {}
+  for i = 1, #front do reversed[i] = front[#front + 1 - i] end
+  call_with_all('LPUSH', list, reversed)
+end
 
 function EventList.delete_last(list) call('LTRIM', list, 0, -ELEMENTS_PER_EVENT - 1) end
 

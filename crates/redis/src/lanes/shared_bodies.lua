@@ -1,5 +1,5 @@
 -- Bodies that several lanes share. The hash `bodies` has each once, and `body_uses` counts its events.
---@include scripts/policy
+--@include scripts/policy scripts/chunks
 --@constants METADATA_BODY_ID ELEMENTS_PER_EVENT
 local NO_SHARED_BODY = ''
 
@@ -15,6 +15,32 @@ local function release_body(partition, body_id)
     call('HDEL', partition.body_uses, body_id)
     call('HDEL', partition.bodies, body_id)
   end
+end
+
+-- The same for the bodies of up to `CHUNK` events, with few commands.
+local function release_bodies(partition, events)
+  local ids, released = {}, {}
+  for i = 1, #events do
+    local id = events[i].body_id
+    if id ~= NO_SHARED_BODY then
+      if not released[id] then ids[#ids + 1] = id end
+      released[id] = (released[id] or 0) + 1
+    end
+  end
+  if #ids == 0 then return end
+  local uses, used, unused = call('HMGET', partition.body_uses, unpack(ids)), {}, {}
+  for i, id in ipairs(ids) do
+    local left = (uses[i] or 0) - released[id]
+    if left > 0 then
+      used[#used + 1] = id
+      used[#used + 1] = string.format('%d', left)
+    else
+      unused[#unused + 1] = id
+    end
+  end
+  call_with_all('HSET', partition.body_uses, used)
+  call_with_all('HDEL', partition.body_uses, unused)
+  call_with_all('HDEL', partition.bodies, unused)
 end
 
 -- Deletes the oldest events of a list, which may share their bodies with other lanes.

@@ -8,7 +8,7 @@ local Failures = {}
 -- Drops the head after its last attempt.
 function Failures.drop_head(lane)
   local endpoint = lane.endpoint
-  local event = Dropped.drop_event(lane, true, 'retries', true)
+  local event = Dropped.drop_head(lane, 'retries')
   if call('ZCARD', endpoint.workspace.partition.outbox) < policy.outbox_entries then
     local id, restored_ms = 'dropped-' .. endpoint_id(endpoint) .. '-' .. event.seq, DroppedList.of(endpoint).restored_ms
     -- A restored event can be dropped a second time.

@@ -6,7 +6,7 @@
 --@keys workspace key failures
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped/dropped dropped/discarding lanes/backlog lanes/backlog_warnings lanes/release health/endpoint_counts
+--@include dropped/oldest dropped/discarding lanes/backlog lanes/backlog_warnings lanes/release health/endpoint_counts
 --@include memory_pressure/footprint maintenance/key_types maintenance/clock_steps maintenance/readings
 --@include maintenance/step maintenance/retention maintenance/ended_lanes
 --@records certificate
@@ -65,7 +65,7 @@ function Maintain.plan_for_events(endpoint)
   local list = DroppedList.of(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if lane.waiting_events > 0 and not is_stuck(lane) then plan(endpoint, now) end
-    local first = lane.waiting_events > 0 and clock.may_expire and Dropped.first_droppable(lane, Maintain.may_head_expire)
+    local first = lane.waiting_events > 0 and clock.may_expire and Oldest.first_droppable(lane, Maintain.may_head_expire)
     if first then plan(endpoint, math.max(first.at_ms, list.restored_ms) + policy.backlog_age_ms) end
   end
   if clock.may_expire and policy.may_hold == 1 and list.unwarned_since_ms > 0 then
@@ -135,7 +135,7 @@ function Maintain.visit(endpoint)
   end
   if sum_backlog(endpoint.lanes) > 0 then
     endpoint.expired_events =
-      Dropped.drop_oldest(endpoint.lanes, rest, 'backlog_age', true, is_expired, Maintain.may_head_expire)
+      Oldest.drop(endpoint.lanes, rest, 'backlog_age', true, is_expired, Maintain.may_head_expire)
     rest = rest - endpoint.expired_events
   else
     call('UNLINK', endpoint.resent)

@@ -37,6 +37,7 @@ includes!(
     "dropped/dropped_list",
     "dropped/limits",
     "dropped/loss",
+    "dropped/oldest",
     "ephemeral/ephemeral",
     "health/endpoint_counts",
     "health/endpoint_state",

@@ -212,11 +212,11 @@ const BUGS: &[Change] = &[
     // notices
     ("Outbox.may_have_notice_url(endpoint.workspace, channel))", "true)"),
     // dropped events and kept payloads
-    (
-        "while DroppedList.of(endpoint).events > policy.dropped_events do",
-        "while DroppedList.of(endpoint).events > 1 do",
-    ),
-    ("first[lane].seq < first[oldest].seq", "first[lane].seq > first[oldest].seq"),
+    ("list.events - policy.dropped_events) end", "list.events) end"),
+    ("if event and event.seq < oldest_seq then", "if event then"),
+    ("if listed[i] or is_added[event.id] then", "if false then"),
+    ("local left = (uses[i] or 0) - released[id]", "local left = 0"),
+    ("reversed[i] = front[#front + 1 - i]", "reversed[i] = front[i]"),
     ("DroppedList.resize(endpoint, 1, event.bytes)", "DroppedList.resize(endpoint, 1, 0)"),
     ("if event.seq > highest then", "if highest == 0 then"),
     ("if #waiting_copies(endpoint, id) > 0 then return true end", ""),
@@ -259,7 +259,7 @@ const BATCH_BUGS: &[Change] = &[
     ("if room < 0 then return followers end", "if room < 0 then return {unpack(followers, 3)} end"),
     ("then return 'split' end", "then end"),
     // dropped members
-    ("take(lane.queue, is_head and 0 or 1 + lane.followers)", "take(lane.queue, is_head and 0 or 1)"),
+    ("position = is_head and 0 or 1 + lane.followers", "position = is_head and 0 or 1"),
     ("if count > lane.followers then", "if true then"),
     // leases of followers
     ("if resent ~= head_resent then return followers end", ""),
@@ -327,8 +327,8 @@ const TIMEOUT_BUGS: &[Change] = &[
 
 /// Bugs that only backlogs show which borrow.
 const BORROWING_BUGS: &[Change] = &[
-    ("and (not only_borrowed or exceeds_plain_limits(endpoint, limited))", ""),
-    ("and (not only_borrowed or stored_bytes(endpoint, limited) > policy.backlog_bytes)", ""),
+    ("and (not only_borrowed or events > policy.backlog_events or bytes > policy.backlog_bytes)", ""),
+    ("and (not only_borrowed or bytes > policy.backlog_bytes)", ""),
     ("args.only_borrowed or is_inactive(endpoint)", "is_inactive(endpoint)"),
     ("elseif args.only_summaries then", "elseif false then"),
     ("call('HDEL', borrowers, path)", ""),
