@@ -1,8 +1,11 @@
 //! Replays of the archive. Each step appends some events and records that in one operation, so a crash repeats none.
 //!
 //! The operation that appends the events also checks that no erasure has come since they were read.
+//!
+//! The [pacer](recadero_core::store::replays::pacer) says how many events a step appends, unless they are about to expire.
 
 mod count;
+mod feed;
 mod missed;
 
 use std::collections::BTreeMap;
@@ -16,10 +19,12 @@ use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::journal::{ArchivedResend, Gap, replay_room};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Endpoint;
+use recadero_core::store::replays::pacer::expiry_margin_ms;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, ResendableEvent};
 use tokio::time::Instant;
 
 pub use self::count::count;
+use self::feed::Feed;
 use crate::entries::Key;
 use crate::error::{Error, Result};
 use crate::states::{Queued, last_known_states};
@@ -80,27 +85,42 @@ struct Selected {
 
 /// The events that a step appends.
 struct Batch {
-    events: Vec<QueuedEvent>,
+    /// Each with the [`Replay::after`] that follows it.
+    events: Vec<(QueuedEvent, u64)>,
     /// The next [`Replay::after`].
     after: u64,
     has_more: bool,
 }
 
+impl Batch {
+    /// Leaves all but the first events to later steps.
+    fn truncate(&mut self, count: usize) {
+        if self.events.len() > count {
+            self.events.truncate(count);
+            self.after = self.events.last().map_or(self.after, |(_, after)| *after);
+            self.has_more = true;
+        }
+    }
+}
+
 impl Archive {
     /// Advances the replays of the owner's partitions, for ever.
     pub(crate) async fn replay(&self, owner: &dyn Owner) {
-        let mut last_steps = BTreeMap::new();
+        let mut feeds: BTreeMap<(WorkspaceId, EndpointId), Feed> = BTreeMap::new();
         loop {
             let search_at = Instant::now() + SEARCH_EVERY;
-            let mut running = self.replaying(owner).await;
-            while !running.is_empty() && Instant::now() < search_at {
+            let mut known = std::mem::take(&mut feeds);
+            for target in self.replaying(owner).await {
+                let feed = known.remove(&target).unwrap_or_else(|| Feed::new(String::new()));
+                feeds.insert(target, feed);
+            }
+            while !feeds.is_empty() && Instant::now() < search_at {
                 let mut steps = Vec::new();
-                for target in &running {
-                    steps.push(self.try_step(owner, target, last_steps.get(target).copied()));
+                for (target, feed) in &mut feeds {
+                    steps.push(self.try_step(owner, target, feed));
                 }
                 let steps: Vec<_> = stream::iter(steps).buffered(STEPS_AT_ONCE).collect().await;
-                last_steps = running.iter().cloned().zip(steps.iter().copied()).collect();
-                running.retain(|target| last_steps[target] != Step::Idle);
+                feeds.retain(|_, feed| feed.last_step != Step::Idle);
                 if !steps.contains(&Step::Advanced) {
                     tokio::time::sleep(ROOM_PAUSE).await;
                 }
@@ -124,15 +144,16 @@ impl Archive {
         }
     }
 
-    async fn try_step(&self, owner: &dyn Owner, target: &(WorkspaceId, EndpointId), last: Option<Step>) -> Step {
-        let step = tokio::time::timeout(STEP_TIME_MAX, self.step(owner, target, last)).await;
-        step.unwrap_or(Err(Error::TimedOut)).unwrap_or_else(|error| {
+    async fn try_step(&self, owner: &dyn Owner, target: &(WorkspaceId, EndpointId), feed: &mut Feed) -> Step {
+        let step = tokio::time::timeout(STEP_TIME_MAX, self.step(owner, target, feed)).await;
+        feed.last_step = step.unwrap_or(Err(Error::TimedOut)).unwrap_or_else(|error| {
             self.report(ArchiveWork::Read, &error);
             Step::Idle
-        })
+        });
+        feed.last_step
     }
 
-    async fn step(&self, owner: &dyn Owner, target: &(WorkspaceId, EndpointId), last: Option<Step>) -> Result<Step> {
+    async fn step(&self, owner: &dyn Owner, target: &(WorkspaceId, EndpointId), feed: &mut Feed) -> Result<Step> {
         let (workspace, id) = target;
         let store = &self.parts.store;
         let Some(replay) = store.replay(workspace, id).await? else { return Ok(Step::Idle) };
@@ -143,15 +164,19 @@ impl Archive {
         if endpoint.status() != EndpointStatus::Enabled {
             return Ok(Step::Idle);
         }
+        if replay.id != feed.replay_id {
+            *feed = Feed::new(replay.id.clone());
+        }
         let (events_room, bytes_room) = replay_room(&self.parts.limits);
-        let size = (STEP_EVENTS_MAX.min(events_room / 2).max(1), STEP_BYTES_MAX.min(bytes_room / 2));
-        if let Some(refused @ Step::Refused { backlog_events, until }) = last
+        let step_max = STEP_EVENTS_MAX.min(events_room / 2).max(1);
+        let wanted = feed.wanted(&endpoint, &replay, step_max, events_room);
+        if let refused @ Step::Refused { backlog_events, until } = feed.last_step
             && endpoint.backlog_events > backlog_events
             && Instant::now() < until
         {
             return Ok(refused);
         }
-        if endpoint.backlog_events > 0 && endpoint.backlog_events + size.0 > events_room {
+        if wanted == 0 {
             return Ok(Step::Waiting);
         }
         // The period can reach up to the request, and so can what became of its events.
@@ -162,33 +187,45 @@ impl Archive {
             return Ok(Step::Advanced);
         }
         let (replay, endpoint) = (&replay, &endpoint);
-        let request =
-            self.read(workspace, Extent::Files, |view| self.next_request(view, endpoint, replay, size)).await?;
+        let size = (if feed.is_sparse { step_max } else { wanted }, STEP_BYTES_MAX.min(bytes_room / 2));
+        let (request, is_urgent) =
+            self.read(workspace, Extent::Files, |view| self.next_request(view, endpoint, replay, size, wanted)).await?;
         let Some(ready) = self.journal()?.resend_archived(workspace, id, &request).await? else {
             let backlog_events = endpoint.backlog_events.saturating_sub(request.events.len() as u64);
             return Ok(Step::Refused { backlog_events, until: Instant::now() + REFUSAL_PAUSE_MAX });
         };
         owner.notify_ready(ready);
-        if !request.events.is_empty() {
-            let count = request.events.len() as u64;
+        let count = request.events.len() as u64;
+        feed.pacer.record_step(count);
+        feed.is_sparse = count < wanted;
+        feed.is_urgent = is_urgent;
+        if count > 0 {
             self.parts.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint: id, count, event_id: None });
         }
         Ok(Step::Advanced)
     }
 
-    /// Reads the next events of a replay, up to a number and a size.
+    /// Reads the next events of a replay, up to a number and a size, and takes `wanted` of them. Also returns whether they
+    /// are about to expire.
     async fn next_request(
         &self,
         view: View<'_>,
         endpoint: &Endpoint,
         replay: &Replay,
         size: (u64, u64),
-    ) -> Result<ArchivedResend> {
-        let Batch { events, after, has_more } = if replay.filter.missed {
+        wanted: u64,
+    ) -> Result<(ArchivedResend, bool)> {
+        let mut batch = if replay.filter.missed {
             missed::select(&view, &endpoint.id, &replay.filter, (replay.after, replay.created_ms), size).await?.0
         } else {
             self.next_routed(&view, endpoint, replay, size).await?
         };
+        batch.truncate(wanted as usize);
+        let Batch { events, after, has_more } = batch;
+        let events: Vec<_> = events.into_iter().map(|(event, _)| event).collect();
+        let expired_ms = self.retained_since_ms(&view.status).max(view.privacy.since_ms());
+        let urgent_until_ms = expired_ms + expiry_margin_ms(self.parts.policy.retention);
+        let is_urgent = events.last().is_some_and(|last| last.at_ms < urgent_until_ms);
         let resent = replay.resent + events.len() as u64;
         let period = replay.filter.period();
         let mut gaps = [replay.gaps.clone(), view.skipped_periods.gaps()].concat();
@@ -204,7 +241,7 @@ impl Archive {
             after,
             ..replay.clone()
         };
-        Ok(ArchivedResend { events, erased_ms: view.erased_ms, replay: Some(replay) })
+        Ok((ArchivedResend { events, erased_ms: view.erased_ms, replay: Some(replay) }, is_urgent))
     }
 
     /// Reads the next events that the endpoint had.
@@ -229,7 +266,7 @@ impl Archive {
         }
         let keys: Vec<_> = selected.entries.iter().map(|queued| view.payload_key(queued)).collect();
         let mut payloads = view.scan_for(&keys).await?;
-        let mut events: Vec<QueuedEvent> = Vec::new();
+        let mut events = Vec::new();
         let mut bytes = 0;
         for queued in &selected.entries {
             let Some(event) = view.payload(queued, &mut payloads).await? else { continue };
@@ -237,7 +274,7 @@ impl Archive {
             if (bytes > bytes_max || view.began_at.elapsed() >= PAYLOADS_TIME_MAX) && !events.is_empty() {
                 return Ok(Batch { events, after: queued.number() - 1, has_more: true });
             }
-            events.push(event);
+            events.push((event, queued.number()));
         }
         Ok(Batch { events, after: selected.examined_until, has_more: selected.has_more })
     }

@@ -7,7 +7,6 @@
 //!   oldest events. The other gauges come from counters that are read in every round.
 //! - **The sweep** visits all endpoints, at a fixed rate: a few in every round, a hundred thousand within an hour. It repairs
 //!   lanes, and finds what an older release has left to do. It [rests](sweep_rest) while nothing changes.
-//! - **Replays.** Each round moves some events of every running replay ([`replays`]).
 //! - **Memory.** The sweep also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
 //!   between the rounds. The sweep hurries when memory gets short, and more so while more has to be freed than is known.
 //!
@@ -47,8 +46,8 @@ use self::walk::{Arrival, Budget, OldestEvents, Walk};
 use crate::components::Components;
 use crate::members::Members;
 use crate::memory::{Memory, Urgency};
+use crate::partition_reads;
 use crate::scheduler::Waker;
-use crate::{partition_reads, replays};
 
 /// The pause between two rounds.
 const ROUND_PAUSE: Duration = Duration::from_secs(2);
@@ -170,7 +169,7 @@ enum Work {
 }
 
 impl Maintenance {
-    /// Maintains endpoints and frees memory. Only a full round also advances replays and updates the gauges.
+    /// Maintains endpoints and frees memory. Only a full round also updates the gauges.
     async fn round(&mut self, mine: &[Partition], is_full: bool, stop: &CancellationToken) -> Result<()> {
         // After an error, the next round does not hurry.
         let urgency = self.urgency;
@@ -182,9 +181,6 @@ impl Maintenance {
             self.maintain_due(mine, urgency, stop).await?;
         }
         // None of the following depends on another. Each reports its own failures, or the store does.
-        if is_full {
-            let _ = replays::advance(&self.components, &self.waker, mine, self.partitions).await;
-        }
         let usage = self.components.store.memory_usage().await?;
         self.is_filling = self.memory.permille_without_loans(usage) > HURRY_ABOVE_PERMILLE;
         if let Ok(urgency) = self.memory.relieve(usage).await {

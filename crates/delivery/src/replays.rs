@@ -1,96 +1,98 @@
-//! Moves the events of replays into their lanes, a few in each round of maintenance. New events therefore never wait
+//! Moves the events of replays from the store into their lanes, a few at a time. New events therefore never wait
 //! behind thousands of old ones, and a replay can be cancelled.
 //!
-//! If a process ends between moving events and recording it, the next one examines the same events again. A dropped event
-//! is moved only once. A delivered one may be sent twice, like any other after a crash.
+//! A process finds the running replays of its partitions, and gives each a [`Feed`]. Their steps run one after the other.
 
-use std::collections::BTreeSet;
+mod feed;
 
-use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::observe::telemetry::TelemetryEvent;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::settings::policy::Limits;
 use recadero_core::store::damage::{Omissions, StorePart};
-use recadero_core::store::journal::REPLAY_BACKLOG_MAX;
-use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_core::store::{Result, StoreError};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
+use self::feed::Feed;
 use crate::components::Components;
+use crate::members::Members;
 use crate::partition_reads;
 use crate::scheduler::Waker;
 
-/// How many events of a replay are examined in a round.
-const EVENTS_PER_ROUND: usize = 200;
+/// How often new replays are looked for, and those that have failed or paused are tried again.
+const SEARCH_EVERY: Duration = Duration::from_secs(2);
 
-/// Continues all replays of these partitions, and skips those that fail.
-pub async fn advance(
-    components: &Components,
-    waker: &Waker,
-    partitions: &[Partition],
-    partition_count: u16,
-) -> Result<()> {
-    let Components { store, telemetry, .. } = components;
-    let omissions = Omissions::new(telemetry, "replay");
-    let replaying =
-        partition_reads::read(&**store, &omissions, partitions, |it| *it, |some| store.replaying(some)).await?;
-    let endpoints: Vec<_> = replaying.into_iter().flat_map(|(_, endpoints)| endpoints).collect();
-    // A store that has just stopped answering must not cost a timeout for each replay.
-    let mut unavailable_groups = BTreeSet::new();
-    for (workspace, endpoint) in endpoints {
-        let group = store.call_group(Partition::of(&workspace, partition_count));
-        if unavailable_groups.contains(&group) {
-            continue;
-        }
-        let result = advance_one(components, waker, &workspace, &endpoint).await;
-        // The next round continues after other errors, such as a full store.
-        if let Err(StoreError::Unavailable(_)) =
-            omissions.unless_damaged(result, || StorePart::Endpoint(workspace, endpoint))
-        {
-            unavailable_groups.insert(group);
-        }
-    }
-    Ok(())
+type Feeds = BTreeMap<(WorkspaceId, EndpointId), Feed>;
+
+/// Advances the replays of this process's partitions.
+pub struct Replays {
+    pub components: Components,
+    pub members: Arc<Members>,
+    pub waker: Waker,
+    /// The number of partitions of the store.
+    pub partitions: u16,
+    pub limits: Limits,
 }
 
-async fn advance_one(
-    components: &Components,
-    waker: &Waker,
-    workspace: &WorkspaceId,
-    endpoint: &EndpointId,
-) -> Result<()> {
-    let store = &components.store;
-    let replay = store.replay(workspace, endpoint).await?;
-    let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running && !replay.filter.archive) else {
-        return Ok(());
-    };
-    let Some(state) = store.endpoint(workspace, endpoint).await? else { return Ok(()) };
-    if state.status() != EndpointStatus::Enabled || state.backlog_events > REPLAY_BACKLOG_MAX {
-        return Ok(());
-    }
-    let events = store.resendable(workspace, endpoint, replay.after, EVENTS_PER_ROUND).await?;
-    let last_seq = events.last().map_or(replay.until, |last| last.seq);
-    let is_over = events.len() < EVENTS_PER_ROUND || last_seq >= replay.until;
-    let mut selected = Vec::new();
-    for event in events.into_iter().filter(|event| event.seq <= replay.until) {
-        if let Some(from) = replay.selection.source_of(&replay.filter, &event) {
-            selected.push((from, event.id));
+impl Replays {
+    /// Runs until `stop`.
+    pub async fn run(self, stop: CancellationToken) {
+        let mut feeds = Feeds::new();
+        let mut search_at = Instant::now() + SEARCH_EVERY;
+        loop {
+            let due_at = feeds.values().map(|feed| feed.due_at).fold(search_at, Instant::min);
+            tokio::select! {
+                biased;
+                () = stop.cancelled() => return,
+                () = tokio::time::sleep_until(due_at) => {}
+            }
+            let omissions = Omissions::new(&self.components.telemetry, "replay");
+            if Instant::now() >= search_at {
+                // The heartbeat reports a store that is unavailable.
+                feeds = self.search(feeds, &omissions).await.unwrap_or_default();
+                search_at = Instant::now() + SEARCH_EVERY;
+            }
+            feeds = self.advance(feeds, &omissions).await;
         }
     }
-    let mut count = 0;
-    // Events of different sources need different calls, which keep their order.
-    for events in selected.chunk_by(|one, other| one.0 == other.0) {
-        let ids: Vec<EventId> = events.iter().map(|(_, id)| id.clone()).collect();
-        let resent = store.resend(workspace, endpoint, events[0].0, &ids).await?;
-        waker.notify_ready(resent.ready);
-        count += resent.done.into_iter().filter(|done| *done).count() as u64;
+
+    /// Returns a feed for each running replay, which is the known one if there is one.
+    async fn search(&self, mut known: Feeds, omissions: &Omissions) -> Result<Feeds> {
+        let store = &self.components.store;
+        let mine: Vec<_> = (0..self.partitions).map(Partition).filter(|it| self.members.is_mine(*it)).collect();
+        let replaying =
+            partition_reads::read(&**store, omissions, &mine, |it| *it, |some| store.replaying(some)).await?;
+        let mut feeds = Feeds::new();
+        for target in replaying.into_iter().flat_map(|(_, endpoints)| endpoints) {
+            let feed = known.remove(&target).unwrap_or_else(Feed::new);
+            feeds.insert(target, feed);
+        }
+        Ok(feeds)
     }
-    if count > 0 {
-        components.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id: None });
+
+    /// Takes the steps that are due. Returns the feeds that go on. The next search finds the others again if they still
+    /// run, such as after a full store has refused their events.
+    async fn advance(&self, feeds: Feeds, omissions: &Omissions) -> Feeds {
+        let mut going_on = Feeds::new();
+        // A store that has just stopped answering must not cost a timeout for each replay.
+        let mut unavailable_groups = BTreeSet::new();
+        for ((workspace, endpoint), mut feed) in feeds {
+            let partition = Partition::of(&workspace, self.partitions);
+            let group = self.components.store.call_group(partition);
+            if unavailable_groups.contains(&group) || !self.members.is_mine(partition) {
+                continue;
+            }
+            let is_due = feed.due_at <= Instant::now();
+            let result = if is_due { feed.step(self, &workspace, &endpoint).await } else { Ok(true) };
+            match omissions.unless_damaged(result, || StorePart::Endpoint(workspace.clone(), endpoint.clone())) {
+                Ok(Some(true)) => drop(going_on.insert((workspace, endpoint), feed)),
+                Err(StoreError::Unavailable(_)) => drop(unavailable_groups.insert(group)),
+                Ok(_) | Err(_) => {}
+            }
+        }
+        going_on
     }
-    let mut next = Replay { version: replay.version + 1, resent: replay.resent + count, after: last_seq, ..replay };
-    if is_over {
-        next = next.after_the_store();
-    }
-    // If it was cancelled in the meantime, the version is no longer the next one.
-    store.put_replay(workspace, endpoint, &next).await?;
-    Ok(())
 }

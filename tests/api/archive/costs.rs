@@ -11,6 +11,7 @@ use serde_json::json;
 use super::FAILED;
 use super::fixture::{Archived, DAY, EVENTS, SECOND, ids};
 use super::following::Follower;
+use super::replays::deliver_replay;
 use crate::console::{Browser, location};
 
 const SMALL_LOG_EVENTS: usize = 2_000;
@@ -196,14 +197,7 @@ impl Log {
         assert_eq!(self.it.post(&path, &request.to_string()).await.body["state"], "running");
         self.it.after(SECOND).await;
         self.begin().await;
-        let mut delivered = 0;
-        while self.it.get(&path).await.body["state"] == "running" {
-            self.it.run_for(SECOND).await;
-            for _ in 0..self.it.get(endpoint).await.body["backlog"]["events"].as_u64().unwrap() {
-                self.it.deliver(endpoint).await;
-                delivered += 1;
-            }
-        }
+        let delivered = deliver_replay(&self.it, endpoint).await;
         assert_eq!(delivered, self.events.len(), "{name}");
         self.note(&format!("200 events of {name}"), delivered / 200);
     }

@@ -52,6 +52,26 @@ pub async fn run(it: &Archived, endpoint: &str, request: Value, backlog_max: usi
     panic!("the replay does not end")
 }
 
+/// Delivers the events of a running replay until it has ended, and returns their number. A large replay waits for that.
+pub async fn deliver_replay(it: &Archived, endpoint: &str) -> usize {
+    let stop = CancellationToken::new();
+    let deliver = async {
+        let mut delivered = 0;
+        while !stop.is_cancelled() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+            if it.get(&format!("{endpoint}/replay")).await.body["state"] != "running" {
+                stop.cancel();
+            }
+            for _ in 0..it.get(endpoint).await.body["backlog"]["events"].as_u64().unwrap() {
+                it.deliver(endpoint).await;
+                delivered += 1;
+            }
+        }
+        delivered
+    };
+    tokio::join!(it.archive.run(Some(&SoleOwner), &stop), deliver).1
+}
+
 async fn a_day_is_resent_once_in_order_and_leaves_room_for_new_events(kind: StoreKind) {
     let it = Archived::with_limits(kind, Limits { backlog_events: 20, ..Limits::default() }).await;
     let endpoint = it.endpoint().await;

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::FAILED;
 use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, names};
-use super::replays::{SoleOwner, missed, run};
+use super::replays::{SoleOwner, deliver_replay, missed, run};
 use crate::console::Browser;
 use crate::service::{StoreKind, lane};
 
@@ -278,10 +278,8 @@ async fn assert_a_page_shows_recovered_events(it: &mut Archived, endpoints: usiz
     }
     for endpoint in &paths {
         discard(it, endpoint).await;
-        queue(it.after(HOUR).await, endpoint, of_dropped(false)).await;
-        for _ in 0..500 {
-            it.deliver(endpoint).await;
-        }
+        it.after(HOUR).await.post(&format!("{endpoint}/replay"), &of_dropped(false).to_string()).await;
+        assert_eq!(deliver_replay(it, endpoint).await, 500);
     }
     it.after(8 * DAY).await;
     it.restart().await;

@@ -4,6 +4,7 @@
 //! test with two actual releases.
 
 mod archive;
+mod replays;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};

@@ -11,7 +11,7 @@ mod damage;
 mod event_log;
 mod identity;
 mod ledger;
-mod on_virtual_time;
+pub mod on_virtual_time;
 mod privacy;
 
 use std::path::{Path, PathBuf};

@@ -166,8 +166,11 @@ impl From<Replay> for ReplayView {
 /// ends of their lanes in their original order, a few at a time, so they arrive after newer events. The replay continues
 /// in the background; `GET` shows its progress.
 ///
-/// With `archive`, it resends the events of a period from the archive, as fast as the endpoint takes them. With `missed`
-/// as well, it sends those that the endpoint never got, such as the ones from before it was created.
+/// With `archive`, it resends the events of a period from the archive. With `missed` as well, it sends those that the
+/// endpoint never got, such as the ones from before it was created.
+///
+/// A replay goes as fast as the endpoint takes events, and keeps about four seconds of its work in the lanes. If new events
+/// leave no room, the replay gets a tenth of the deliveries. A replay of up to 200 events is added at once.
 ///
 /// An endpoint has one replay at a time. With an `Idempotency-Key`, a repeated request returns the same replay.
 ///
@@ -175,8 +178,9 @@ impl From<Replay> for ReplayView {
 ///
 /// - The events are selected when the replay starts, and each is sent once. A payload that is deleted before the replay
 ///   reaches it is not sent, so `resent` can be lower than `matched`.
-/// - Up to 200 events are added every two seconds. The replay pauses while more than 1,000 events wait, or while the
-///   endpoint is not enabled.
+/// - Delivered events, and dropped ones that expire within an hour, do not wait for room. Neither do the events before
+///   them.
+/// - The replay pauses while more than 1,000 events wait, or while the endpoint is not enabled.
 /// - The state `dropped` selects the list of dropped events, including dropped copies of delivered events.
 /// - Of several events that share an id, at most the last dropped and the last delivered one are sent.
 /// - The response has `archive_since` if the archive has more matching events, or cannot count them within two seconds.
@@ -185,7 +189,8 @@ impl From<Replay> for ReplayView {
 ///
 /// - Each event is sent once and with its own payload, even after a crash. Events that still wait, were erased or have
 ///   no payload are left out.
-/// - The replay fills the backlog to at most 1,000 events and half of its limits, so that new events have room.
+/// - The replay pauses while the backlog has 1,000 events, or half of its limits. Events that expire within an hour wait
+///   for nothing else.
 /// - `filter.state` and `filter.reason` refer to the state of the event. One that was dropped, resent and delivered is
 ///   not `dropped`. If a gap may hide such a delivery, the event is sent anyway.
 /// - A dry run examines up to 200,000 events, for about two seconds.

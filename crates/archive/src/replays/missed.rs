@@ -71,7 +71,7 @@ pub async fn select(
     let routed = routed_positions(view, endpoint, &fitting, requested_ms).await?;
     for (position, event) in fitting {
         if !routed.contains(&position) {
-            batch.events.push(QueuedEvent { original_seq: Some(0), ..event });
+            batch.events.push((QueuedEvent { original_seq: Some(0), ..event }, position));
         }
     }
     Ok((batch, walk.examined))

@@ -3,6 +3,8 @@
 //! The store only keeps the record of a replay. A deliverer moves the events
 //! (`deliver::replays`), so a replay continues when a process ends.
 
+#[doc(hidden)]
+pub mod pacer;
 mod selection;
 
 use std::ops::Range;

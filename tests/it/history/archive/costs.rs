@@ -154,8 +154,8 @@ async fn an_erasure_per_second_makes_a_few_files_per_minute() {
 #[tokio::test(start_paused = true)]
 async fn a_replay_reads_nothing_while_its_endpoint_has_no_room() {
     let mut it = Counted::new().await;
-    for number in 0..620 {
-        let mut body = vec![0; 64 << 10];
+    for number in 0..155 {
+        let mut body = vec![0; 256 << 10];
         rand::fill(&mut body[..4 << 10]);
         it.fixture
             .append(&[Append { body: body.into(), ..it.fixture.event("w", &format!("e{number}"), None).await }])
@@ -169,9 +169,9 @@ async fn a_replay_reads_nothing_while_its_endpoint_has_no_room() {
     it.pass(10 * SECOND).await;
     it.take_requests();
     it.pass(10 * SECOND).await;
-    assert_eq!((it.take_requests(), it.deliver().await), (0, 512));
+    assert_eq!((it.take_requests(), it.deliver().await), (0, 128));
     it.pass(SECOND).await;
-    assert_eq!(it.deliver().await, 108);
+    assert_eq!(it.deliver().await, 27);
 }
 
 #[tokio::test(start_paused = true)]

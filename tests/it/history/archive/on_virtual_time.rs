@@ -63,7 +63,7 @@ pub fn with_archive() -> Policy {
     Policy { archive: Some(ArchivePolicy::default()), ..Policy::default() }
 }
 
-fn start(service: &InProcessService, objects: Arc<InMemory>, hangs: bool) {
+pub fn start(service: &InProcessService, objects: Arc<InMemory>, hangs: bool) {
     let storage = storage::gated(objects, Arc::new(Hangs(hangs.into())));
     let archive = archive(storage, Arc::new(service.store.clone()), service.clock.clone());
     tokio::spawn(async move { archive.run(Some(&SoleOwner), &CancellationToken::new()).await });
