@@ -43,6 +43,7 @@ mod redis_encryption;
 mod redis_erasures;
 mod redis_later_data;
 mod redis_lists;
+mod redis_moves;
 mod redis_open;
 mod redis_overflow;
 mod redis_pauses;

@@ -84,6 +84,36 @@ const PATCHES: &[Patch] = &[
         wrong: "self.oldest_lanes().all(|lane| lane.queue.is_empty())",
     },
     Patch {
+        bug: Bug::MoveNeverStarts,
+        file: "crates/delivery/src/moves.rs",
+        correct: "self.running.len() >= WORKSPACES_MAX",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::MovesOldestFirst,
+        file: "crates/memory/src/store/state/moves.rs",
+        correct: "sources.max_by_key(|lane| last_seq(lane))",
+        wrong: "sources.min_by_key(|lane| last_seq(lane))",
+    },
+    Patch {
+        bug: Bug::MovedLanesReady,
+        file: "crates/memory/src/store/state/moves.rs",
+        correct: "target.hold(now_ms)",
+        wrong: "target.make_ready(now_ms)",
+    },
+    Patch {
+        bug: Bug::MovedLanesResized,
+        file: "crates/memory/src/store/state/lane_generations.rs",
+        correct: "newest.is_used = «true»",
+        wrong: "newest.is_used",
+    },
+    Patch {
+        bug: Bug::MovesFollowers,
+        file: "crates/memory/src/store/state/moves.rs",
+        correct: "lane.queue.len() > lane.followers()",
+        wrong: "!lane.queue.is_empty()",
+    },
+    Patch {
         bug: Bug::SecondLease,
         file: "crates/memory/src/store/lease.rs",
         correct: "!is_free && !is_repeated",

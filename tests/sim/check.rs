@@ -8,6 +8,7 @@
 //! - [`memory`] follows the memory of the store, and [`limits`] checks full backlogs and expired logs.
 //! - [`restoration`] follows dropped events back into their lanes, and [`handover`] those that another sender has delivered.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
+//! - [`moves`] checks that a change of lanes applies to the events that wait.
 //! - [`egress`] checks who pays when receivers cannot be reached.
 //! - [`archive`] compares the archive with the final state.
 //! - [`isolation`] and [`blame`] check who bears the trouble in histories with a small workspace. They do not use the model.
@@ -24,6 +25,7 @@ mod isolation;
 mod limits;
 mod memory;
 mod model;
+mod moves;
 mod outage;
 mod quota;
 mod reports;
@@ -126,6 +128,8 @@ pub enum Invariant {
     Restoration,
     /// The events up to the named one are removed, and no others.
     Handover,
+    /// Unless something fails, waiting events use the new lanes soon after their number has changed.
+    Moves,
     /// There is one notice for each disabling, enabling and drop.
     Notices,
     /// History is evicted first. Events are evicted only if the store would be under pressure
@@ -181,6 +185,7 @@ pub fn check(settings: Settings, trace: &[Entry]) -> Vec<Violation> {
     violations.extend(reports::check(trace));
     violations.extend(limits::check(&model.settings, trace));
     violations.extend(egress::check(trace));
+    violations.extend(moves::check(trace));
     if let Some(step) = trace.iter().position(|entry| matches!(entry.event, TraceEvent::StoreClockStepped { .. })) {
         violations.retain(|violation| violation.at < step || !violation.invariant.needs_store_time());
     }

@@ -191,6 +191,13 @@ mod seeds_with_borrowed_memory_violate_no_invariant {
     shards!(Profile::Borrowing.seeds().take(48); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
+mod seeds_with_moves_violate_no_invariant {
+    use super::{Profile, check_seeds};
+
+    // Each shard has consecutive seeds, because their last bits choose the numbers of lanes.
+    shards!((0..128).map(|n| Profile::Moves.seeds().start + n / 8 + n % 8 * 16); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
 mod seeds_with_neighbours_violate_no_invariant {
     use super::{Profile, check_seeds};
 

@@ -12,6 +12,7 @@ use recadero::store::erasure::{ErasedData, ErasurePosition};
 use recadero::store::hand_over::HandoverRequest;
 use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Lease, Postponement, Token};
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
+use recadero::store::moves::MoveStep;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
 use recadero::store::restore::RestoreRequest;
@@ -38,6 +39,7 @@ pub enum Op {
     GiveBack(LaneId, Token),
     Postpone(Vec<(LaneId, Token)>, Postponement),
     Maintain(Partition),
+    MoveBacklog(WorkspaceId, EndpointId, usize),
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
     WarnBehind(EvictionCandidate),
@@ -124,6 +126,9 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         Op::Postpone(leases, how) => format_reply(&store.postpone(leases, *how).await),
         Op::GiveBack(lane, token) => format_reply(&store.give_back(lane, *token).await),
         Op::Maintain(partition) => format_maintenance_step(&maintain(store, *partition).await),
+        Op::MoveBacklog(workspace, endpoint, limit) => {
+            format_move(&store.move_backlog(workspace, endpoint, *limit).await)
+        }
         Op::Evict(candidate, bytes) => format_evicted(&store.evict(candidate, *bytes).await),
         Op::EvictBehind(candidate, bytes) => format_evicted(&store.evict_behind(candidate, *bytes).await),
         Op::WarnBehind(candidate) => format_reply(&store.warn_behind(candidate).await),
@@ -226,6 +231,12 @@ pub fn format_maintenance_step(reply: &Result<MaintenanceStep>) -> String {
 pub fn format_evicted(reply: &Result<Evicted>) -> String {
     let mut reply = reply.clone();
     reply.iter_mut().for_each(|evicted| evicted.ready.sort());
+    format_reply(&reply)
+}
+
+pub fn format_move(reply: &Result<MoveStep>) -> String {
+    let mut reply = reply.clone();
+    reply.iter_mut().for_each(|step| step.ready.sort());
     format_reply(&reply)
 }
 

@@ -97,6 +97,7 @@ mod redis_replies_like_the_memory_store {
     shards!(0..200; shard_1 0, shard_2 1, shard_3 2, shard_4 3);
     shards!(Profile::Batches.seeds().take(100); batches_1 0, batches_2 1, batches_3 2, batches_4 3);
     shards!(Profile::Timeouts.seeds().take(24); timeouts_1 0, timeouts_2 1, timeouts_3 2, timeouts_4 3);
+    shards!(Profile::Moves.seeds().take(24); moves_1 0, moves_2 1, moves_3 2, moves_4 3);
 }
 
 /// Shows that the comparison finds bugs. They are switched on for the memory store alone.

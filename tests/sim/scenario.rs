@@ -5,6 +5,7 @@
 mod batches;
 mod chat;
 mod egress;
+mod moves;
 mod neighbours;
 mod profile;
 mod timeouts;
@@ -393,6 +394,9 @@ impl Scenario {
         }
         if profile == Profile::Timeouts {
             Generator(StdRng::seed_from_u64(seed | 1 << 52)).add_timeouts(&mut scenario);
+        }
+        if profile == Profile::Moves {
+            Generator(StdRng::seed_from_u64(seed | 1 << 44)).add_moves(&mut scenario);
         }
         if profile.has_batches(seed) {
             Generator(StdRng::seed_from_u64(seed | 1 << 53)).add_batches(&mut scenario);

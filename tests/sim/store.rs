@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures_util::FutureExt as _;
 use recadero::store::append::{Append, AppendOptions, AppendOutcome, Appended, Appender, MemoryUsage, ReservedPermits};
 use recadero::store::audit::AuditRow;
 use recadero::store::condition_counts::{ConditionHour, EndpointCounts};
@@ -25,6 +26,7 @@ use recadero::store::lease::{
 };
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, PartitionStats};
 use recadero::store::memory::MemoryStore;
+use recadero::store::moves::MoveStep;
 use recadero::store::notice_urls::{NoticeUrl, NoticeUrls};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::overview::Overview;
@@ -67,6 +69,9 @@ use crate::scenario::{Profile, Scenario};
 use crate::trace::{BatchLabel, BatchRow, Trace, TraceEvent};
 use crate::workload::endpoint_id;
 
+/// The steps of a move are this short, so that other things happen between them.
+const MOVED_PER_STEP: usize = 4;
+
 /// Data that the store cannot read, so that it refuses some operations again and again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Damage {
@@ -95,6 +100,7 @@ pub struct SimStore {
     borrowers: Option<Arc<Mutex<Vec<String>>>>,
     backlog_events_max: u64,
     logs_expire: bool,
+    traces_older_lanes: bool,
 }
 
 /// A dropped event: endpoint, sequence number, event, reason.
@@ -123,6 +129,7 @@ impl SimStore {
             borrowers: (scenario.profile == Profile::Borrowing).then(Arc::default),
             backlog_events_max: scenario.backlog_events,
             logs_expire: scenario.log_age_s.is_some(),
+            traces_older_lanes: scenario.profile == Profile::Moves,
         }
     }
 
@@ -164,6 +171,18 @@ impl SimStore {
             resend: lease.event.resend,
             url: lease.config.url.clone(),
         });
+        if self.traces_older_lanes && self.is_older(lane) {
+            self.trace.record(TraceEvent::OlderLaneClaimed { endpoint: lane.endpoint.to_string() });
+        }
+    }
+
+    fn is_older(&self, lane: &LaneId) -> bool {
+        let routing = self.memory.routing(&lane.workspace).now_or_never().expect("the memory store never waits");
+        routing
+            .unwrap()
+            .routes
+            .iter()
+            .any(|route| route.endpoint == lane.endpoint && route.generation > lane.generation)
     }
 
     /// `row_before` and `backlog_before` describe the endpoint before the commit.
@@ -694,6 +713,21 @@ impl MaintenanceStore for Connection {
 
     async fn memory_reports(&self) -> Result<Vec<NodeMemory>> {
         self.process.call(self.memory().memory_reports()).await
+    }
+
+    fn take_due_moves(&self) -> Vec<(WorkspaceId, EndpointId)> {
+        self.memory().take_due_moves()
+    }
+
+    async fn move_backlog(&self, workspace: &WorkspaceId, endpoint: &EndpointId, limit: usize) -> Result<MoveStep> {
+        let (store, workspace, endpoint) = (self.store.clone(), workspace.clone(), endpoint.clone());
+        let limit = limit.min(MOVED_PER_STEP);
+        let effect = async move {
+            let reply = store.memory.move_backlog(&workspace, &endpoint, limit).await;
+            store.op_log.record(|| (Op::MoveBacklog(workspace, endpoint, limit), op_log::format_move(&reply)));
+            reply
+        };
+        self.process.call_with_faults("move_backlog", effect).await
     }
 
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {

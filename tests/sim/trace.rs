@@ -303,6 +303,10 @@ pub enum TraceEvent {
         resend: bool,
         url: String,
     },
+    /// That lane is from before the last change of the endpoint's lanes. Only recorded in the profile `Moves`.
+    OlderLaneClaimed {
+        endpoint: String,
+    },
     /// The process requested the same lease again, because it had no reply.
     LeaseRenewed {
         lease: u64,

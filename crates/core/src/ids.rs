@@ -169,7 +169,7 @@ impl Partition {
 /// It includes the workspace, because the error quota, the plan and the partition belong to the workspace.
 ///
 /// Changing an endpoint's number of lanes creates a new lane generation. Its lanes wait until those of the previous
-/// generation are empty, which keeps the events of a contact in order.
+/// generation are empty, which keeps the events of a contact in order. Waiting events are moved to the new lanes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
 pub struct LaneId {

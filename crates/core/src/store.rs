@@ -97,6 +97,8 @@ pub mod journal;
 pub mod lease;
 pub mod maintenance;
 pub mod membership;
+#[doc(hidden)]
+pub mod moves;
 pub mod notice_urls;
 pub mod outbox;
 mod queries;

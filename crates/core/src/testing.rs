@@ -25,6 +25,16 @@ pub enum Bug {
     NewGenerationReadyEarly,
     /// A lane generation ends while its last event is being attempted.
     GenerationEndsEarly,
+    /// Events wait in the lanes that they were appended to, whatever the endpoint has now.
+    MoveNeverStarts,
+    /// A move takes events from the oldest lane generation while one in between has later ones.
+    MovesOldestFirst,
+    /// Lanes that get moved events send at once.
+    MovedLanesReady,
+    /// A lane generation that has only moved events is given another number of lanes.
+    MovedLanesResized,
+    /// A move takes the followers of a batch out of their lane.
+    MovesFollowers,
     /// A leased lane can be leased again.
     SecondLease,
     /// The store accepts an outcome with any fencing token.

@@ -34,6 +34,7 @@ mod large_events;
 mod maintenance;
 pub mod members;
 mod memory;
+mod moves;
 mod options;
 mod partition_reads;
 mod per_pool;

@@ -7,6 +7,7 @@
 //!   oldest events. The other gauges come from counters that are read in every round.
 //! - **The sweep** visits all endpoints, at a fixed rate: a few in every round, a hundred thousand within an hour. It repairs
 //!   lanes, and finds what an older release has left to do. It [rests](sweep_rest) while nothing changes.
+//! - **Moves.** A visit finds events that wait in lanes from before a change of `lanes`, and [`Moves`] takes them to the new ones.
 //! - **Memory.** The sweep also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
 //!   between the rounds. The sweep hurries when memory gets short, and more so while more has to be freed than is known.
 //!
@@ -46,6 +47,7 @@ use self::walk::{Arrival, Budget, OldestEvents, Walk};
 use crate::components::Components;
 use crate::members::Members;
 use crate::memory::{Memory, Urgency};
+use crate::moves::Moves;
 use crate::partition_reads;
 use crate::scheduler::Waker;
 
@@ -101,6 +103,7 @@ async fn run_rounds(
     let clock = components.clock.clone();
     let mut maintenance = Maintenance {
         memory,
+        moves: Moves::new(components.clone(), waker.clone(), stop.clone()),
         urgency: Urgency::default(),
         components,
         waker,
@@ -157,6 +160,7 @@ struct Maintenance {
     /// Whether the memory usage without loans is above [`HURRY_ABOVE_PERMILLE`].
     is_filling: bool,
     memory: Memory,
+    moves: Moves,
     urgency: Urgency,
     /// The number of notices suppressed because the outbox was full, as of the last round.
     suppressed_notices: Option<u64>,
@@ -180,6 +184,7 @@ impl Maintenance {
         if is_full {
             self.maintain_due(mine, urgency, stop).await?;
         }
+        self.moves.start_due();
         // None of the following depends on another. Each reports its own failures, or the store does.
         let usage = self.components.store.memory_usage().await?;
         self.is_filling = self.memory.permille_without_loans(usage) > HURRY_ABOVE_PERMILLE;

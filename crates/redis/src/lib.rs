@@ -84,6 +84,7 @@ mod scans;
 mod schema;
 mod scripts;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
@@ -158,6 +159,8 @@ pub struct RedisStore {
     limit_readings: Arc<LimitReadings>,
     /// Events of full dropped lists that maintenance has counted, and nobody has taken yet.
     overflowed: Arc<AtomicU64>,
+    /// Endpoints with a move that maintenance has found, and nobody has taken yet.
+    due_moves: Arc<Mutex<BTreeSet<maintenance::EndpointPath>>>,
     telemetry: Telemetry,
 }
 

@@ -21,9 +21,10 @@ use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
+use recadero_core::store::moves::{MoveProgress, MoveStep};
 use redis::{Pipeline, Value};
 
-use self::scripts::{ApplyWorkspace, CutHistory, Evict, Purge, PutMemoryReport, WarnBehind};
+use self::scripts::{ApplyWorkspace, CutHistory, Evict, MoveBacklog, MoveCode, Purge, PutMemoryReport, WarnBehind};
 use crate::RedisStore;
 use crate::connection::reply::{array, corrupt, number, optional_string, string};
 use crate::connection::{Connection, server_checks};
@@ -111,6 +112,24 @@ impl MaintenanceStore for RedisStore {
 
     fn take_overflowed(&self) -> u64 {
         self.overflowed.swap(0, Ordering::Relaxed)
+    }
+
+    fn take_due_moves(&self) -> Vec<EndpointPath> {
+        std::mem::take(&mut *self.due_moves.lock()).into_iter().collect()
+    }
+
+    /// It waits for no replica: a step that a failover takes back leaves the events where they were.
+    async fn move_backlog(&self, workspace: &WorkspaceId, endpoint: &EndpointId, limit: usize) -> Result<MoveStep> {
+        let step = |store: Self| async move {
+            store.timed(StoreOperation::Maintain, store.run_on_lanes(workspace, endpoint, &MoveBacklog { limit })).await
+        };
+        let Some(reply) = self.scan_step(workspace, Scan::Move, step).await? else { return Ok(MoveStep::default()) };
+        let progress = match reply.progress {
+            MoveCode::More => MoveProgress::More,
+            MoveCode::Leased => MoveProgress::Leased,
+            MoveCode::Done => MoveProgress::Done,
+        };
+        Ok(MoveStep { moved: reply.moved, progress, ready: reply.ready })
     }
 
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {

@@ -155,6 +155,7 @@ impl RedisStore {
             clock_watch: Arc::default(),
             limit_readings: Arc::default(),
             overflowed: Arc::default(),
+            due_moves: Arc::default(),
             telemetry,
         })
     }

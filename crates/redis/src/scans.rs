@@ -5,8 +5,8 @@
 //!
 //! Each [`Scan`] has its own debt, and those that run divide the budget equally. So searches cannot starve an erasure.
 //!
-//! Some work may use a third of Redis's time for about 20 seconds before it is slowed: restoring dropped events, taking
-//! over from another sender, deleting an endpoint's data, and a discard of up to 100,000 events.
+//! Some work may use a third of Redis's time for about 20 seconds before it is slowed: restoring dropped events, moving
+//! events to new lanes, taking over from another sender, deleting an endpoint's data, and a discard of up to 100,000 events.
 //!
 //! Rejected: timing the round trip, which charges for the network and for other clients; and a price per event, which fits
 //! only one machine.

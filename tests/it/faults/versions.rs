@@ -5,6 +5,7 @@
 
 mod archive;
 mod replays;
+mod moves;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};

@@ -11,7 +11,7 @@ use hmac::{Hmac, Mac as _};
 use lapin::types::AMQPValue;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::Sha256;
 
 use crate::rig::publish::{EXCHANGE, event, headers};
@@ -363,6 +363,33 @@ async fn order_per_contact_survives_a_change_of_lanes_with_a_backlog() {
         arrived.entry(contact).or_default().push(id_of(&request).to_owned());
     }
     assert_eq!(arrived, published);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn more_lanes_apply_to_the_events_that_already_wait() {
+    // One lane would need longer for these than the test waits.
+    const EVENTS: usize = 1_500;
+    let service = Service::start(&[]).await;
+    let receiver = Receiver::start(|_| Response::ok().after(Duration::from_millis(100))).await;
+    let endpoint = service.connect("acme", &receiver.url()).await;
+    let event = |number: usize| (format!("e{number}"), format!(r#"{{"contact":{{"id":{}}}}}"#, number % 500));
+    let events: Vec<_> = (1..=EVENTS).map(event).collect();
+    let messages = events.iter().map(|(id, body)| ("message.sent", "acme", id.as_str(), body.as_bytes()));
+    service.publisher.events(messages).await;
+    let are_stored = |shown: &Value| shown["backlog"]["events"].as_u64().unwrap() as usize + receiver.count() >= EVENTS;
+    service.until_endpoint(&endpoint, "the events wait", are_stored).await;
+    service.call_endpoint(&endpoint, "PATCH", "", json!({"lanes": 64})).await;
+    service.until_idle(&endpoint).await;
+
+    let mut by_contact: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+    for request in receiver.requests() {
+        let number: usize = request.header("x-webhook-sequence").unwrap().parse().unwrap();
+        assert_eq!(id_of(&request), format!("e{number}"));
+        by_contact.entry(number % 500).or_default().push(number);
+    }
+    assert_eq!(receiver.count(), EVENTS);
+    assert!(by_contact.values().all(|numbers| numbers.len() == 3 && numbers.is_sorted()), "{by_contact:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -66,6 +66,7 @@ fn policy(profile: Profile, seed: u64) -> Policy {
         (Profile::Borrowing, 0) => (1, 30),
         (Profile::Borrowing, _) => (4, 900),
         (Profile::LongBacklogs, _) => (100, 1 << 20),
+        (Profile::Moves, _) => (30, 4_000),
         _ => (12, 1_800),
     };
     Policy {
@@ -188,6 +189,10 @@ const POSTPONEMENT_RESULTS: &[&str] = &["postponed Ok([true])", "postponed Ok([f
 /// The same for a run in which backlogs borrow.
 const BORROWING_RESULTS: &[&str] = &["took back Ok(Evicted { freed_bytes: 2", "BacklogBytes"];
 
+/// The same for a run in which backlogs move.
+const MOVE_RESULTS: &[&str] =
+    &["moved: 3, progress: More", "progress: Leased, ready", "progress: Done, ready: [LaneId"];
+
 /// The same for a run with an archive.
 const JOURNAL_RESULTS: &[&str] = &[
     "is_first_part: false",
@@ -268,6 +273,12 @@ async fn the_stores_agree_on_borrowed_memory() {
 #[tokio::test]
 async fn the_stores_agree_on_the_slack_of_full_backlogs() {
     assert_stores_agree(Run::new(Profile::LongBacklogs, 850, OPS / 8), &["BacklogEvents"]).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_moves() {
+    assert_stores_agree(Run::new(Profile::Moves, 830, OPS / 3), MOVE_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

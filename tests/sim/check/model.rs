@@ -336,6 +336,7 @@ impl Model {
             | TraceEvent::WorkspaceSet { .. }
             | TraceEvent::WorkspaceDeleted { .. }
             | TraceEvent::EventRouted { .. }
+            | TraceEvent::OlderLaneClaimed { .. }
             | TraceEvent::ReplayStarted { .. }
             | TraceEvent::RequestAccepted { .. }
             | TraceEvent::RequestFailed { .. } => {}

@@ -25,10 +25,12 @@ pub enum Profile {
     Neighbours,
     /// Backlogs borrow more memory than the store has, beside a small workspace and a large backlog within the limits.
     Borrowing,
+    /// The number of lanes changes while a slow receiver has a backlog. Half of the seeds have batches too.
+    Moves,
 }
 
 impl Profile {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Plain,
         Self::Batches,
         Self::Timeouts,
@@ -37,6 +39,7 @@ impl Profile {
         Self::Egress,
         Self::Neighbours,
         Self::Borrowing,
+        Self::Moves,
     ];
 
     /// Seeds that have this profile if they are recorded without one.
@@ -49,6 +52,7 @@ impl Profile {
             Self::Archive => 600_000_000..600_016_000,
             Self::Egress => 700_000_000..700_016_000,
             Self::Borrowing => 800_000_000..800_016_000,
+            Self::Moves => 850_000_000..850_016_000,
             Self::Neighbours => 1_000_000_000..2_000_000_000,
         }
     }
@@ -61,7 +65,11 @@ impl Profile {
     }
 
     pub fn has_batches(self, seed: u64) -> bool {
-        self == Self::Batches || (self == Self::Timeouts && seed % 2 == 1)
+        match self {
+            Self::Timeouts => seed % 2 == 1,
+            Self::Moves => seed % 8 >= 4,
+            _ => self == Self::Batches,
+        }
     }
 
     /// Whether a duplicate is followed by an event with the same id and other content. No step of the clock may end the window.

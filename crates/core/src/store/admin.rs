@@ -68,9 +68,9 @@ pub trait AdminStore: Send + Sync {
     /// - **Versions.** A new endpoint has `config.version` 1 and an id that was never used. A change has the current
     ///   version plus one. Repeating the current configuration succeeds and changes nothing.
     /// - **Routing.** The routing version [increases](crate::routing::route::next_routing_version), whatever has changed.
-    /// - **Lanes.** A change of `lanes` starts a new lane generation with the next number. If the newest generation was
-    ///   never used and is not the only one, it is replaced and keeps its number. An older generation ends as soon as
-    ///   its lanes are empty.
+    /// - **Lanes.** A change of `lanes` starts a new lane generation with the next number. If the newest generation has
+    ///   never had an event and is not the only one, it is replaced and keeps its number. Deliverers then move the waiting
+    ///   events to the newest generation. An older one ends as soon as its lanes are empty.
     /// - **Verification.** An endpoint that is created with `config.unverified` is disabled, without a notice.
     /// - **Status.** So is one with `config.starts_disabled`, with the reason `manual`.
     /// - **External ids.** No two endpoints of a workspace have the same. An id is free again when its endpoint gets another

@@ -29,7 +29,8 @@ use crate::ids::{LaneId, Partition};
 pub use crate::leases::takeover::LEASE_MARGIN;
 
 /// How often a request that waits for attempts in progress asks whether they have ended.
-pub(super) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
+#[doc(hidden)]
+pub const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A commit that hands over the next event renews the lease only after this much of it has passed. Moving a lane in the
 /// set of due lanes is a good part of what a commit costs.

@@ -7,6 +7,7 @@ use async_trait::async_trait;
 
 use super::Result;
 use super::dropped_events::DroppedEvents;
+use super::moves::MoveStep;
 use crate::attempts::endpoint_status::EndpointStatus;
 use crate::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use crate::memory_pressure::EvictionCandidate;
@@ -133,6 +134,20 @@ pub trait MaintenanceStore: Send + Sync {
     #[doc(hidden)]
     fn take_overflowed(&self) -> u64 {
         0
+    }
+
+    /// Returns the endpoints at which maintenance through this handle has found a [move](super::moves) that can continue, since
+    /// the last call. They are in order. The default moves nothing.
+    #[doc(hidden)]
+    fn take_due_moves(&self) -> Vec<(WorkspaceId, EndpointId)> {
+        Vec::new()
+    }
+
+    /// Makes one step of a [move](super::moves), of at most `limit` events. It works in a full store, and whatever the status of
+    /// the endpoint is.
+    #[doc(hidden)]
+    async fn move_backlog(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId, _limit: usize) -> Result<MoveStep> {
+        Ok(MoveStep::default())
     }
 
     /// Returns the sums of the partitions' values for the gauges. The cost does not depend on how much they hold.

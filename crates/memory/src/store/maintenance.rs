@@ -14,6 +14,7 @@ use recadero_core::reporting::notice::{DropReason, EVICTION_WARNING_PREFIX, Noti
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Result;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
+use recadero_core::store::moves::{MoveProgress, MoveStep};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Retention;
 
@@ -33,6 +34,7 @@ impl MaintenanceStore for MemoryStore {
         let window_ms = millis(operation.policy.limits.dedupe_window);
         let mut step = MaintenanceStep { clock_step_ms, has_shortened_waits, ..MaintenanceStep::default() };
         let mut overflowed = 0;
+        let mut due_moves = Vec::new();
         for (_, workspace) in workspaces.iter_mut().filter(|(id, _)| Partition::of(id, partitions) == partition) {
             workspace.seen_ids.merge_later_buckets(now_ms, window_ms);
             workspace.seen_ids.expire(operation.now_ms, window_ms);
@@ -50,6 +52,9 @@ impl MaintenanceStore for MemoryStore {
                 endpoint.warn_of_filling(&mut operation);
                 endpoint.measure_progress(now_ms);
                 overflowed += std::mem::take(&mut endpoint.dropped_list.overflowed);
+                if endpoint.move_progress(now_ms) != MoveProgress::Done {
+                    due_moves.push((endpoint.workspace.clone(), endpoint.id.clone()));
+                }
                 if may_expire && warn_of_expiry(endpoint, &mut operation) {
                     step.expiring_certificates.push((endpoint.workspace.clone(), endpoint.id.clone()));
                 }
@@ -75,6 +80,7 @@ impl MaintenanceStore for MemoryStore {
         step.dropped = operation.take_dropped();
         step.ready = operation.ready;
         state.overflowed += overflowed;
+        state.due_moves.extend(due_moves);
         Ok(step)
     }
 
@@ -171,6 +177,18 @@ impl MaintenanceStore for MemoryStore {
 
     fn take_overflowed(&self) -> u64 {
         std::mem::take(&mut self.lock().overflowed)
+    }
+
+    fn take_due_moves(&self) -> Vec<(WorkspaceId, EndpointId)> {
+        std::mem::take(&mut self.lock().due_moves).into_iter().collect()
+    }
+
+    async fn move_backlog(&self, workspace: &WorkspaceId, endpoint: &EndpointId, limit: usize) -> Result<MoveStep> {
+        let mut state = self.lock();
+        let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else {
+            return Ok(MoveStep::default());
+        };
+        Ok(endpoint.move_backlog(limit, &mut operation))
     }
 
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {

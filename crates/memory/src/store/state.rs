@@ -15,13 +15,14 @@ mod journal;
 mod lane;
 mod lane_generations;
 mod loss;
+mod moves;
 mod outbox;
 mod restore;
 mod seen_ids;
 mod statistics;
 mod workspace;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
@@ -72,6 +73,8 @@ pub struct State {
     pub clock_steps: ClockSteps,
     /// Events of full dropped lists that maintenance has counted, and nobody has taken yet.
     pub overflowed: u64,
+    /// Endpoints with a move that maintenance has found, and nobody has taken yet.
+    pub due_moves: BTreeSet<(WorkspaceId, EndpointId)>,
 }
 
 /// A short text that expires.
@@ -114,6 +117,7 @@ impl State {
             archive_since_ms: None,
             clock_steps: ClockSteps::default(),
             overflowed: 0,
+            due_moves: BTreeSet::new(),
         }
     }
 

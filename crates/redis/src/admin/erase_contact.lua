@@ -77,7 +77,8 @@ local function erase_from_list(lane, list, after)
   return rest <= 0 and seq_of(last) or nil
 end
 
--- The lanes are in the order of their generations. Events of newer generations have higher numbers.
+-- The lanes are in the order of their generations. A contact's events in a newer one have higher numbers than all in its older
+-- lanes, also while they are moved.
 local function erase_events(after)
   for _, lane in ipairs(endpoint.lanes) do
     for _, list in ipairs({lane.kept, lane.queue}) do

@@ -24,7 +24,7 @@ if exists(endpoint) and not Generations.has_current_lanes(endpoint) then return 
 local is_new_generation = not newest or newest.number ~= args.generation
 if is_new_generation and #generations >= args.generations_max then return PUT_DRAINING end
 local changes_lanes = is_new_generation or newest.lanes ~= args.lanes
--- The number of lanes of a generation is fixed once it has had an event.
+-- The number of lanes of a generation is fixed once it has had an event. A move lowers `first_seq`, so its events count too.
 if changes_lanes and not is_new_generation and endpoint.last_seq >= newest.first_seq then return PUT_CHANGED end
 
 if changes_lanes then
@@ -44,6 +44,7 @@ if changes_lanes then
   generations.version = generations.version + 1
   Generations.end_empty(endpoint)
   Generations.save(endpoint)
+  if #generations > 1 then request_visit(endpoint) end
 end
 if exists(endpoint) then
   if args.changes_url then end_pause(endpoint) end

@@ -46,8 +46,8 @@ local function delete_kept_above(lane, seq)
   end
 end
 
--- Merges events, newest first, with those at the front of a lane. Only a head that was tried outlasts newer events, so
--- there is rarely more than one.
+-- Merges events, newest first, with those at the front of a lane. Only a head that was tried, or an event that was moved
+-- from another lane, outlasts newer events. So there is rarely more than one.
 local function merge(lane, events)
   if not is_complete(lane) then recount(lane) end
   local oldest_seq, ahead = events[#events].seq, {}

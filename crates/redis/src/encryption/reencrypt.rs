@@ -125,7 +125,8 @@ impl RedisStore {
             }
             count += self.reencrypt_dropped(target).await?;
             count += self.reencrypt_attempts(target).await?;
-            if count == 0 {
+            // A pass can miss events that are moved to other lanes meanwhile.
+            if count == 0 && self.generations(target.workspace, target.endpoint).await?.current == generations.current {
                 return Ok(total);
             }
             total += count;

@@ -48,6 +48,11 @@ function EventList.move_first(list, count, other)
   for _ = 1, ELEMENTS_PER_EVENT * count do call('LMOVE', list, other, 'LEFT', 'RIGHT') end
 end
 
+-- Moves the last event to the front of another list.
+function EventList.move_last(list, other)
+  for _ = 1, ELEMENTS_PER_EVENT do call('LMOVE', list, other, 'RIGHT', 'LEFT') end
+end
+
 function EventList.delete_first(list, count) call('LTRIM', list, ELEMENTS_PER_EVENT * count, -1) end
 
 -- Deletes events from a position on. Redis removes from the middle of a list only by value, so those before it are put back.

@@ -3,8 +3,8 @@
 -- The field `generations` of an endpoint's hash is the record `generation_list`. Callers read the list before a call, to name
 -- its lanes, and a script refuses to work if the version has changed since.
 --
--- Lanes of newer generations are held until the older ones are empty. Busy lanes are counted only if there are several
--- generations. The field `ended_generations` has those that are empty, until their lanes are deleted.
+-- Lanes of newer generations are held until the older ones are empty, which `move_backlog.lua` speeds up. Busy lanes are counted
+-- only if there are several generations. The field `ended_generations` has those that are empty, until their lanes are deleted.
 --@include scripts/frame maintenance/visits
 --@constants GENERATION_LIST_PATTERN GENERATION_LIST_FORMAT GENERATION_PATTERN GENERATION_FORMAT ENDED_GENERATION_FORMAT
 --@constants ENDPOINT_MISSING LANES_CHANGED

@@ -74,6 +74,11 @@ impl Generations {
         })
     }
 
+    /// The generation that new events go to.
+    pub fn newest(&self) -> Option<Generation> {
+        self.current.last().copied()
+    }
+
     pub fn lane_count(&self) -> usize {
         self.current.iter().chain(&self.ended).map(|generation| usize::from(generation.lanes)).sum()
     }

@@ -8,7 +8,7 @@
 --@keys lane queue kept
 --@include dropped/oldest dropped/discarding lanes/backlog lanes/backlog_warnings lanes/release health/endpoint_counts
 --@include memory_pressure/footprint maintenance/key_types maintenance/clock_steps maintenance/readings
---@include maintenance/step maintenance/retention maintenance/ended_lanes
+--@include maintenance/step maintenance/retention maintenance/ended_lanes lanes/moves
 --@records certificate
 --@constants DROP_WARNING_INTERVAL_MS
 local Maintain = {}
@@ -164,7 +164,10 @@ function Maintain.visit(endpoint)
   if rest == 0 or paced or endpoint.has_new_oldest then plan(endpoint, now) end
   local discard = discard_of(endpoint)
   if discard then plan(endpoint, now) end
+  local is_move_due = rest > 0 and Moves.is_due(endpoint)
+  if is_move_due then plan(endpoint, now) end
   return visited_reply{
+    is_move_due = is_move_due,
     has_stalled_discard = discard and math.abs(now - discard.step_ms) >= DISCARD_STALLED_MS,
     oldest_ms = oldest_ms, may_send = may_send(endpoint), evictable_bytes = evictable, is_paced = paced, is_warned = is_warned,
     overflowed = Maintain.take_overflowed(endpoint),

@@ -7,7 +7,7 @@ use super::EndpointPath;
 use crate::lanes::generations::OnLanes;
 use crate::scripts::arguments::{Key, arguments};
 use crate::scripts::declare_scripts;
-use crate::scripts::replies::{Caught, replies};
+use crate::scripts::replies::{Caught, replies, reply_enum};
 
 declare_scripts! {
     BeginMaintenance = "begin_maintenance" {
@@ -52,6 +52,11 @@ declare_scripts! {
     ApplyWorkspace = "apply_workspace" {
         releases_lanes: bool,
     } -> Vec<LaneId>;
+
+    MoveBacklog = "move_backlog" {
+        /// The maximum number of events to move.
+        limit: usize,
+    } -> OnLanes<MoveReply>;
 
     Purge = "purge" {
         /// The maximum number of events to delete.
@@ -149,6 +154,7 @@ replies! {
 
     struct VisitedReply {
         has_stalled_discard: bool,
+        is_move_due: bool,
         /// When its oldest event was received, or 0.
         oldest_ms: u64,
         may_send: bool,
@@ -183,6 +189,13 @@ replies! {
         memory: u64,
     }
 
+    /// The fields of `MoveStep`.
+    struct MoveReply {
+        moved: u64,
+        progress: MoveCode,
+        ready: Vec<LaneId>,
+    }
+
     struct PurgeReply {
         has_more: bool,
     }
@@ -206,4 +219,9 @@ replies! {
         before: FootprintReply,
         left: FootprintReply,
     }
+}
+
+reply_enum! {
+    /// As `MoveProgress`.
+    enum MoveCode as "move" { More = 1, Leased = 2, Done = 3 }
 }

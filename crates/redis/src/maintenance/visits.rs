@@ -173,6 +173,9 @@ impl RedisStore {
                 if state.has_stalled_discard {
                     self.finish_discard(workspace, endpoint);
                 }
+                if state.is_move_due {
+                    self.due_moves.lock().insert(path.clone());
+                }
                 let may_send = state.may_send;
                 if state.is_entitled {
                     step.served_workspaces.insert(workspace.clone());

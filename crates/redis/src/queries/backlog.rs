@@ -11,9 +11,10 @@ use recadero_core::store::scans::{CONTACT_EVENTS_MAX, Lookup, Matches, Progress,
 use tokio::time::Instant;
 
 use super::query_replies::read_waiting;
-use super::scripts::{LocateEvent, LocatedReply, ReadWaitingAmong, SearchLane, SearchReply};
+use super::scripts::{LocateEvent, LocatedReply, ReadWaitingAmong, RestReply, SearchLane, SearchReply};
 use crate::RedisStore;
 use crate::lanes::event::contact_text;
+use crate::lanes::generations::Generation;
 use crate::scans::Scan;
 
 /// The number of events that one step of a search examines.
@@ -67,7 +68,7 @@ impl RedisStore {
         event: &EventId,
     ) -> Result<Option<u64>> {
         let locate = LocateEvent { event: event.to_string(), seq: None, finds_erased: true };
-        let rests = self.run_locate(workspace, endpoint, &locate).await?.rests;
+        let (LocatedReply { rests, .. }, _) = self.run_locate(workspace, endpoint, &locate).await?;
         let first = rests.iter().map(|rest| rest.from).min().unwrap_or(0);
         let events: u64 = rests.iter().map(|rest| rest.events).sum();
         Ok(events.checked_sub(NEWEST_EVENTS).map(|older| first + older))
@@ -89,7 +90,7 @@ impl RedisStore {
             Scope::Within(time_max) => (None, time_max),
         };
         let mut locate = LocateEvent { event: event.to_string(), seq, finds_erased };
-        let mut reply = self.run_locate(workspace, endpoint, &locate).await?;
+        let (mut reply, mut newest) = self.run_locate(workspace, endpoint, &locate).await?;
         if !reply.rests.is_empty() {
             let LocatedReply { mut rests, mut searched, .. } = reply;
             for rest in &mut rests {
@@ -113,13 +114,17 @@ impl RedisStore {
                 let step = self.search_lane(&rest.lane, &search).await?;
                 searched += step.searched as u64;
                 rests.extend(step.rest);
+                let known = std::mem::replace(&mut newest, self.generations(workspace, endpoint).await?.newest());
+                if let Some(newest) = newest.filter(|newest| may_hide_events(*newest, known, *from)) {
+                    search_again(&mut rests, &rest.lane, newest, *from);
+                }
                 if let Some(metadata) = step.found.first() {
                     locate.seq = Some(read_waiting(metadata)?.seq.min(locate.seq.unwrap_or(u64::MAX)));
                 }
                 rests.retain(|rest| locate.seq.is_none_or(|found| rest.from < found));
             }
             // This also finds an event that has left its lane during the search.
-            reply = self.run_locate(workspace, endpoint, &locate).await?;
+            (reply, _) = self.run_locate(workspace, endpoint, &locate).await?;
         }
         let Some(found) = reply.event else { return Ok((Lookup::Absent, None)) };
         let (seq, event) = self.numbered_event(workspace, found)?;
@@ -157,7 +162,9 @@ impl RedisStore {
                 search.from = rest.from;
             }
         }
+        // The older lanes come first, so an event that is moved during the search is found twice rather than missed.
         matches.events.sort_by_key(|event| event.seq);
+        matches.events.dedup_by_key(|event| event.seq);
         Ok(matches)
     }
 
@@ -181,16 +188,18 @@ impl RedisStore {
         Ok(waiting)
     }
 
+    /// Also returns the newest lane generation, as it was before the call.
     async fn run_locate(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         locate: &LocateEvent,
-    ) -> Result<LocatedReply> {
+    ) -> Result<(LocatedReply, Option<Generation>)> {
         let step = |store: Self| async move {
             let run = async {
                 let generations = store.generations(workspace, endpoint).await?;
-                store.connections.run(&store.all_lanes_call(workspace, endpoint, &generations, locate)).await
+                let call = store.all_lanes_call(workspace, endpoint, &generations, locate);
+                Ok((store.connections.run(&call).await?, generations.newest()))
             };
             store.timed(StoreOperation::LocateEvent, run).await
         };
@@ -204,5 +213,27 @@ impl RedisStore {
         // The short search for a contact does not queue behind lookups.
         let kind = if search.is_contact { Scan::List } else { Scan::Search };
         self.scan_step(&lane.workspace, kind, step).await
+    }
+}
+
+/// Whether a [move](recadero_core::store::moves) may have taken events from the lanes that a search knows, which had the newest
+/// generation `known`. The search has examined all numbers below `from`.
+fn may_hide_events(newest: Generation, known: Option<Generation>, from: u64) -> bool {
+    match known {
+        Some(known) if known.number == newest.number => newest.first_seq != known.first_seq && from < known.first_seq,
+        _ => true,
+    }
+}
+
+/// Lets a search examine all lanes of the newest generation from the number `from` on. `sibling` is any lane of the endpoint.
+fn search_again(rests: &mut Vec<RestReply>, sibling: &LaneId, newest: Generation, from: u64) {
+    let from = from.max(newest.first_seq);
+    for index in 0..newest.lanes {
+        let lane = LaneId { generation: newest.number, index, ..sibling.clone() };
+        match rests.iter_mut().find(|rest| rest.lane == lane) {
+            Some(rest) => rest.from = from,
+            // The rests of the older lanes have counted its events.
+            None => rests.push(RestReply { lane, from, events: 0 }),
+        }
     }
 }

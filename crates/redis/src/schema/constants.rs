@@ -19,6 +19,7 @@ use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBER
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
 use recadero_core::store::journal::{ERASURES_BYTES_MAX, ERASURES_REFUSED_MS_MAX, Erased, POSITIONS_PER_MS};
 use recadero_core::store::lease::POSTPONEMENT_MAX;
+use recadero_core::store::moves::MOVE_STEP_BYTES;
 use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, NOTICE_LEASE, NOTICE_PAUSE_MAX, OUTBOX_ENTRIES_SUPPRESS};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use recadero_core::store::restore::RESTORE_STEP_BYTES;
@@ -187,6 +188,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("FULL_PACE", FULL_PACE.to_string()),
         ("HOUR_MS", HOUR_MS.to_string()),
         ("LANES_PER_SECOND", LANES_PER_SECOND.to_string()),
+        ("MOVE_STEP_BYTES", MOVE_STEP_BYTES.to_string()),
         ("OUTBOX_ENTRIES_SUPPRESS", OUTBOX_ENTRIES_SUPPRESS.to_string()),
         ("PAUSE_MS", PAUSE_MS.to_string()),
         ("RECOVERY_MS_MAX", millis(RECOVERY_TIME_MAX).to_string()),

@@ -61,6 +61,7 @@ includes!(
     "lanes/kept",
     "lanes/lane_choice",
     "lanes/lane_state",
+    "lanes/moves",
     "lanes/queue",
     "lanes/release",
     "lanes/seek",

@@ -5,6 +5,7 @@ mod batches;
 mod clock_steps;
 mod lane_generations;
 mod leases;
+mod moves;
 mod outcomes;
 mod pace;
 mod parts;

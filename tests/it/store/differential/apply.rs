@@ -59,6 +59,7 @@ pub enum Op {
     Maintain(Partition),
     /// Only what is due, in a partition with these workspaces. The duration is the age limit of logs.
     MaintainDue(Partition, Vec<WorkspaceId>, Duration),
+    MoveBacklog(WorkspaceId, EndpointId, usize),
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
     /// Measures the borrowers, and evicts this many bytes from each.
@@ -228,7 +229,16 @@ impl Subject {
                     (overview.largest, overview.oldest) = Default::default();
                     overview
                 });
-                format!("{round:?} {} {}", text(store.partition_stats(&ALL_PARTITIONS).await), text(overview))
+                let stats = text(store.partition_stats(&ALL_PARTITIONS).await);
+                format!("{round:?} {stats} {} {:?}", text(overview), store.take_due_moves())
+            }
+            Op::MoveBacklog(workspace, endpoint, limit) => {
+                let step = store.move_backlog(workspace, endpoint, *limit).await.map(|mut step| {
+                    step.ready.sort();
+                    step
+                });
+                let progress = text(store.progress(workspace, endpoint).await);
+                format!("{} {} {progress}", text(step), text(store.endpoint(workspace, endpoint).await))
             }
             Op::Evict(candidate, bytes) => text(store.evict(candidate, *bytes).await.map(sorted)),
             Op::EvictBehind(candidate, bytes) => text(store.evict_behind(candidate, *bytes).await.map(sorted)),
@@ -382,6 +392,7 @@ impl Subject {
         let stats = text(store.partition_stats(&[partition]).await);
         let mut found =
             format!("{dropped:?} {expiring_certificates:?} {oldest_ms} {oldest_enabled_ms} {paced_endpoints} {stats}");
+        found += &text(store.take_due_moves());
         let is_overdue = |at_ms: u64| Duration::from_millis(self.now_ms() - at_ms) > log_age.mul_f64(1.01);
         for workspace in workspaces {
             for endpoint in store.endpoints(workspace).await.expect("endpoints") {

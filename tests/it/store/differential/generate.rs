@@ -190,7 +190,7 @@ impl Generator {
         for _ in 0..self.random.random_range(1..3) {
             match self.random.random_range(0..12) {
                 0 => {
-                    let contact = ContactHash(self.random.random_range(0..6));
+                    let contact = self.contact();
                     self.planned.push(Op::EraseContact(workspace.clone(), endpoint.clone(), contact));
                 }
                 1..5 => {
@@ -229,6 +229,12 @@ impl Generator {
         }
         if self.profile == Profile::Borrowing && self.chance(40) {
             return Op::TakeBack(if self.chance(4) { u64::MAX } else { self.random.random_range(1..400) });
+        }
+        if self.profile == Profile::Moves
+            && self.chance(12)
+            && let Some((workspace, endpoint)) = self.pick_busy_endpoint()
+        {
+            return self.change_lanes_or_move(workspace, endpoint, now_ms);
         }
         if self.profile == Profile::Postponements
             && self.chance(10)
@@ -335,7 +341,7 @@ impl Generator {
             78..81 => Op::Stats(workspace, endpoint),
             81..88 => Op::Dropped(workspace, endpoint, seek(from, limit), limit),
             88..91 => Op::Payload(workspace, endpoint, self.recent_event()),
-            91..97 => Op::EraseContact(workspace, endpoint, ContactHash(self.random.random_range(0..6))),
+            91..97 => Op::EraseContact(workspace, endpoint, self.contact()),
             97..109 if !self.leases.is_empty() => {
                 let lease = self.leases.choose(&mut self.random).expect("there is a lease");
                 let (lane, event) = (lease.lane.clone(), lease.event.id.clone());
@@ -354,6 +360,33 @@ impl Generator {
                 Op::Resend(workspace, endpoint, from, events)
             }
         }
+    }
+
+    /// A step of a move. Some follow a change of the endpoint, before which it gets a backlog.
+    fn change_lanes_or_move(&mut self, workspace: WorkspaceId, endpoint: EndpointId, now_ms: u64) -> Op {
+        let step = Op::MoveBacklog(workspace.clone(), endpoint.clone(), self.random.random_range(1..12));
+        if !self.chance(4) {
+            return step;
+        }
+        self.planned.push(step);
+        let events = (0..self.random.random_range(0..12)).map(|_| self.event(workspace.clone())).collect();
+        let change = self.put_endpoint(workspace, endpoint, now_ms);
+        self.planned.push(change);
+        Op::Append(events, ReservedPermits::NONE)
+    }
+
+    fn contact(&mut self) -> ContactHash {
+        let number: u64 = self.random.random_range(0..6);
+        // Small hashes would choose the same lane among 8, 10 and 64.
+        let factor = if self.profile == Profile::Moves { 0x9e37_79b9_7f4a_7c15 } else { 1 };
+        ContactHash(number.wrapping_mul(factor))
+    }
+
+    fn lanes(&mut self) -> u16 {
+        if self.profile != Profile::Moves {
+            return self.random.random_range(1..5);
+        }
+        *[1, 1, 2, 8, 10, 64].choose(&mut self.random).expect("there are some")
     }
 
     /// There are few different rows, so some are repeated.
@@ -468,7 +501,7 @@ impl Generator {
         };
         let event_type =
             EventType::trusted(*["message.sent", "contact.created"].choose(&mut self.random).unwrap_or(&""));
-        let contact = if self.chance(4) { None } else { Some(ContactHash(self.random.random_range(0..6))) };
+        let contact = if self.chance(4) { None } else { Some(self.contact()) };
         let id = if self.chance(6) { self.recent_event() } else { self.new_event() };
         let bytes = self.random.random_range(1..200);
         let traceparent = self.chance(3).then(|| "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".into());
@@ -673,7 +706,7 @@ impl Generator {
             url: format!("https://{}.test/", self.random.random_range(0..9)),
             events: vec![EventType::trusted(*events), EventType::trusted("message.sent")],
             description: "ñ".to_owned(),
-            lanes: self.random.random_range(1..5),
+            lanes: self.lanes(),
             headers: vec![],
             auth: None,
             // Not random, because that would change what all seeds generate.

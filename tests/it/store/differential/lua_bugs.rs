@@ -48,6 +48,19 @@ const GROUPS: &[(&[Profile], &[Change])] = &[
     (&[Profile::Postponements], POSTPONEMENT_BUGS),
     (&[Profile::Archive, Profile::UnbatchedArchive], JOURNAL_BUGS),
     (&[Profile::Visits], VISIT_BUGS),
+    (&[Profile::Moves], MOVE_BUGS),
+];
+
+const MOVE_BUGS: &[Change] = &[
+    ("if event and event.seq > highest then", "if event and not found then"),
+    ("or lane.waiting_events > 1 + lane.followers end", "or lane.waiting_events > 1 end"),
+    ("(Moves.can_move_from(source) or is_leased(source))", "Moves.can_move_from(source)"),
+    ("  newest.first_seq = event.seq\n", ""),
+    ("if target.state == IDLE then set_state(target, HELD) end", "if target.state == IDLE then make_ready(target) end"),
+    ("if source.waiting_events == 0 then set_state(source, IDLE) end", ""),
+    ("target.waiting_bytes + event.bytes", "target.waiting_bytes"),
+    ("if event.resent == 1 then record_lane_of_copy(event, target) end", ""),
+    ("if generations[i].busy == 0 then", "if true then"),
 ];
 
 const BUGS: &[Change] = &[

@@ -27,11 +27,13 @@ pub enum Profile {
     Healthy,
     /// Like `Healthy`, with the journals of an archive.
     HealthyArchive,
+    /// Batches, and up to 64 lanes, whose number often changes. Waiting events move to the new ones.
+    Moves,
 }
 
 impl Profile {
     /// A run can only be selected by name, or get fresh seeds, if its profile is listed here.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Plain,
         Self::Visits,
         Self::Batches,
@@ -45,6 +47,7 @@ impl Profile {
         Self::Chat,
         Self::Healthy,
         Self::HealthyArchive,
+        Self::Moves,
     ];
 
     pub fn named(name: &str) -> Option<Self> {
@@ -62,6 +65,7 @@ impl Profile {
             407..412 => Self::UnbatchedArchive,
             780..790 => Self::Chat,
             800..810 => Self::Healthy,
+            830..850 => Self::Moves,
             850..860 => Self::LongBacklogs,
             860..900 => Self::Borrowing,
             900..1_000 => Self::Postponements,
@@ -75,7 +79,10 @@ impl Profile {
     }
 
     pub fn has_batches(self) -> bool {
-        matches!(self, Self::Batches | Self::ClockSteps | Self::Postponements | Self::Timeouts | Self::Archive)
+        matches!(
+            self,
+            Self::Batches | Self::ClockSteps | Self::Postponements | Self::Timeouts | Self::Archive | Self::Moves
+        )
     }
 
     pub fn steps_clock(self) -> bool {

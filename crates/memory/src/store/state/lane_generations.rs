@@ -16,7 +16,7 @@ pub struct LaneGenerations {
 pub struct LaneGeneration {
     pub number: u32,
     pub lanes: u16,
-    /// The number of the first event that can be appended to it.
+    /// The number of the first event that it can have.
     first_seq: u64,
     /// Whether it ever had an event.
     is_used: bool,
@@ -43,7 +43,7 @@ impl LaneGenerations {
         self.ended.iter().map(|(generation, _)| generation).chain(&self.active)
     }
 
-    /// The generation that an event with this number was appended to, or the oldest one if that has ended.
+    /// The generation that has the events around this number, or the oldest one if that has ended.
     pub fn of_event(&self, seq: u64) -> &LaneGeneration {
         let own = self.active.iter().rfind(|generation| generation.first_seq <= seq);
         own.or(self.active.front()).expect("the newest generation never ends")
@@ -74,6 +74,24 @@ impl LaneGenerations {
         if let Some(generation) = self.active.iter_mut().find(|generation| generation.number == number) {
             generation.is_used = true;
         }
+    }
+
+    /// Records that the event with this number has moved to the newest generation, as have all later ones.
+    pub fn extend_newest(&mut self, first_seq: u64) {
+        let newest = self.active.back_mut().expect("the newest generation never ends");
+        newest.first_seq = first_seq;
+        newest.is_used = true;
+    }
+
+    /// The numbers of the generations between the oldest and the newest.
+    pub fn in_between(&self) -> Vec<u32> {
+        let newer = self.active.iter().skip(1).map(|generation| generation.number);
+        newer.filter(|number| *number != self.newest().number).collect()
+    }
+
+    /// Removes one of these.
+    pub fn remove(&mut self, number: u32) {
+        self.active.retain(|generation| generation.number != number);
     }
 
     /// Ends the oldest generation, unless it is the only one. Returns whether it has ended.
