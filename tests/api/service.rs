@@ -366,6 +366,11 @@ impl Service {
         self.make_attempt(lane(endpoint, index), Outcome::Failed(FailureReason::Status), next, 12, 422).await;
     }
 
+    /// Lets the receiver answer 429 for the head of an endpoint's first lane.
+    pub async fn throttle(&self, endpoint: &str, next: AfterFailure) {
+        self.make_attempt(lane(endpoint, 0), Outcome::Failed(FailureReason::Status), next, 12, 429).await;
+    }
+
     /// Delivers the head of an endpoint's first lane in this time.
     pub async fn attempt_for(&self, endpoint: &str, duration_ms: u64) {
         self.make_attempt(lane(endpoint, 0), Outcome::Delivered, AfterFailure::Drop, duration_ms, 500).await;

@@ -55,6 +55,8 @@ impl TimeSource for VirtualTime {
 pub enum Reply {
     /// This status after this delay.
     Status(u16, Duration),
+    /// Status 429 with this `Retry-After`, after the delay that follows.
+    RetryAfter(Duration, Duration),
     /// No response.
     Hang,
     /// The request is not sent, because the process has no free file descriptor. The sender waits this long.
@@ -107,12 +109,17 @@ impl Sender for ScriptedReceivers {
                 tokio::time::sleep(after).await;
                 AttemptResult::Response { status, excerpt: String::new() }
             }
+            Reply::RetryAfter(_, after) => {
+                tokio::time::sleep(after).await;
+                AttemptResult::Response { status: 429, excerpt: String::new() }
+            }
             _ => {
                 tokio::time::sleep(self.timeout).await;
                 timeout
             }
         };
-        Ok(FinishedAttempt::new(answer, attempt_started.elapsed()))
+        let retry_after = if let Reply::RetryAfter(wait, _) = reply { Some(wait) } else { None };
+        Ok(FinishedAttempt { retry_after, ..FinishedAttempt::new(answer, attempt_started.elapsed()) })
     }
 
     fn with_certificate(self: Arc<Self>, _: &ClientCertificate) -> Result<Arc<dyn Sender>, CertificateProblem> {

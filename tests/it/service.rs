@@ -117,7 +117,7 @@ pub async fn metric(process: &Process, series: &str) -> f64 {
     line.unwrap_or_else(|| panic!("no {series} in\n{metrics}")).parse().unwrap()
 }
 
-fn with_servers(redis: &Redis, rabbit: &Rabbit, variables: &[(&str, &str)]) -> Vec<(&'static str, &'static str)> {
+pub fn with_servers(redis: &Redis, rabbit: &Rabbit, variables: &[(&str, &str)]) -> Vec<(&'static str, &'static str)> {
     // The strings are leaked. They are short, and the test process ends soon.
     let leak = |text: &str| -> &'static str { Box::leak(text.to_owned().into_boxed_str()) };
     let servers = [("RECADERO_REDIS_URL", leak(&redis.url())), ("RECADERO_AMQP_URL", leak(rabbit.url()))];

@@ -451,6 +451,24 @@ const PATCHES: &[Patch] = &[
                 true",
     },
     Patch {
+        bug: Bug::PacesAtFirst429,
+        file: "crates/core/src/settings/found_pace.rs",
+        correct: "self.begins_pacing(now_ms)",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::FindsNoPace,
+        file: "crates/core/src/settings/found_pace.rs",
+        correct: "self.is_within(THROTTLING_WINDOW_MS.max(self.pause_ms + AFTER_PAUSE_MS), now_ms)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::AnyFailureHalvesPace,
+        file: "crates/memory/src/store/state/health.rs",
+        correct: "self.health.pace.found().is_none()",
+        wrong: "true",
+    },
+    Patch {
         bug: Bug::AbruptStart,
         file: "crates/core/src/settings/pace.rs",
         correct: "self.start.map(|start| start.pace)",

@@ -71,6 +71,9 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             (24_000, Action::StoreOutage { for_ms: 20_000 }),
         ],
         Bug::SlowsAtLowestPace => return Some(crate::regressions::enabled_too_early()),
+        Bug::PacesAtFirst429 | Bug::FindsNoPace | Bug::AnyFailureHalvesPace => {
+            return Some(crate::regressions::throttled_then_failing());
+        }
         Bug::DropsOneByOne | Bug::SlackTooLarge => return Some(crate::regressions::full_backlog()),
         Bug::PayloadOutlastsLog | Bug::PayloadExpiresEarly => return Some(crate::regressions::expiring_log()),
         Bug::EvictsInTotalOutage => return Some(crate::regressions::full_store_in_a_total_outage()),
@@ -170,6 +173,9 @@ bugs! {
     rate_ignored RateIgnored 2,
     abrupt_start AbruptStart 42,
     slows_at_lowest_pace SlowsAtLowestPace 0,
+    paces_at_first_429 PacesAtFirst429 0,
+    finds_no_pace FindsNoPace 0,
+    any_failure_halves_pace AnyFailureHalvesPace 0,
     recovery_uses_attempt RecoveryUsesAttempt 36,
     recovers_manual RecoversManual 4,
     restores_overtaken RestoresOvertaken 33,

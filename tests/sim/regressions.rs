@@ -147,6 +147,26 @@ fn failures_at_the_lowest_pace_do_not_slow_down_a_gentle_start() {
     assert_no_violation(&enabled_too_early());
 }
 
+/// A receiver answers 429 twice, accepts some events, and then fails in another way.
+pub fn throttled_then_failing() -> Scenario {
+    let behave = |behaviour| Action::SetBehaviour { endpoint: 0, behaviour };
+    let publish = || Action::Publish { workspace: 0, contacts: vec![Some(1); 9] };
+    let actions = vec![
+        (0, behave(Behaviour::Status(429))),
+        (1_000, publish()),
+        (60_000, behave(Behaviour::Healthy)),
+        (120_000, behave(Behaviour::Status(500))),
+        (121_000, publish()),
+        (140_000, behave(Behaviour::Healthy)),
+    ];
+    Scenario { actions, ..empty_scenario() }
+}
+
+#[test]
+fn only_repeated_429s_set_and_lower_the_pace_of_a_receiver() {
+    assert_no_violation(&throttled_then_failing());
+}
+
 /// A disabled endpoint gets single events at a limit that is high enough to have a slack.
 pub fn full_backlog() -> Scenario {
     let publish = |events| Action::PublishMany { workspace: 0, events, contacts: 8, bytes: 0 };

@@ -280,10 +280,12 @@ impl SimStore {
         for &(position, commit) in &by_lane {
             let row_before = self.newest_log_row(&commit.lane).await;
             let backlog_before = self.backlog_of_batch(commit).await;
+            let pace_before = self.found_pace(&commit.lane).await;
             let result = self.memory.commit(std::slice::from_ref(commit)).await?.remove(0);
             if self.newest_log_row(&commit.lane).await > row_before {
                 self.trace_commit(commit, &result, row_before, backlog_before).await;
                 self.check_consequence(commit, &result, row_before).await;
+                self.trace_found_pace(commit, pace_before).await;
                 self.trace_slowed_start(&commit.lane).await;
             }
             if let NextStep::Next(lease) = &result.next_step {
@@ -470,9 +472,21 @@ impl SimStore {
         Some(self.memory.endpoint(&lane.workspace, &lane.endpoint).await.unwrap()?.backlog_events)
     }
 
+    async fn found_pace(&self, lane: &LaneId) -> Option<u32> {
+        let endpoint = self.memory.endpoint(&lane.workspace, &lane.endpoint).await.unwrap()?;
+        endpoint.health.pace.found().map(|found| found.pace)
+    }
+
+    async fn trace_found_pace(&self, commit: &Commit, before: Option<u32>) {
+        let after = self.found_pace(&commit.lane).await;
+        if before.is_some() || after.is_some() || commit.row.status == Some(429) {
+            self.trace.record(TraceEvent::FoundPace { endpoint: commit.lane.endpoint.to_string(), before, after });
+        }
+    }
+
     async fn trace_slowed_start(&self, lane: &LaneId) {
         let endpoint = self.memory.endpoint(&lane.workspace, &lane.endpoint).await.unwrap();
-        if endpoint.and_then(|it| it.health.pace.start).is_some_and(|start| start.steady_until_ms > 0) {
+        if endpoint.and_then(|it| it.health.pace.gentle_start()).is_some_and(|start| start.steady_until_ms > 0) {
             self.trace.record(TraceEvent::StartSlowed { endpoint: lane.endpoint.to_string() });
         }
     }

@@ -473,6 +473,12 @@ pub enum TraceEvent {
     StartSlowed {
         endpoint: String,
     },
+    /// The found pace of an endpoint before and after a commit, if there is one or the attempt got a 429.
+    FoundPace {
+        endpoint: String,
+        before: Option<u32>,
+        after: Option<u32>,
+    },
     /// The row of an attempt names another consequence than its commit had.
     WrongConsequence {
         event: String,

@@ -2,6 +2,8 @@
 //! delivered.
 
 pub mod body_format;
+#[doc(hidden)]
+pub mod found_pace;
 pub mod pace;
 pub mod policy;
 pub mod subscription;

@@ -267,6 +267,15 @@ pub enum Bug {
     /// A failure at the lowest pace keeps a gentle start from speeding up.
     #[doc(hidden)]
     SlowsAtLowestPace,
+    /// The first 429 begins a found pace.
+    #[doc(hidden)]
+    PacesAtFirst429,
+    /// Repeated 429s begin no found pace.
+    #[doc(hidden)]
+    FindsNoPace,
+    /// Any failure halves a found pace.
+    #[doc(hidden)]
+    AnyFailureHalvesPace,
     /// The 429 of a chat service counts in the error quota.
     #[doc(hidden)]
     BusyChannelCounts,

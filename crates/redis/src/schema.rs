@@ -239,7 +239,8 @@ record! {
         burst: u32,
         /// Until when tokens have been taken.
         taken_until_us: u64,
-        /// The pace of a gentle start, in events per second, or 0. The other fields that begin with `start` belong to it.
+        /// The pace of a gentle start or a found pace, in events per second, or 0. The other fields that begin with `start`
+        /// belong to it.
         start_pace: u32,
         start_delivered: u32,
         start_failures: u32,
@@ -298,6 +299,15 @@ record! {
         is_told: u8,
         copies: u64,
         last_seq: u64,
+    }
+}
+
+record! {
+    /// The `Throttling` of an endpoint whose receiver has answered 429, in the field `throttling` of its hash.
+    pub(super) struct ThrottlingRecord as "throttling" {
+        at_ms: u64,
+        pause_ms: u64,
+        halvings: u32,
     }
 }
 
@@ -470,13 +480,14 @@ const fn stored<R: Record>() -> Definition {
     (R::NAME, R::FIELDS, R::stored_lua)
 }
 
-const RECORDS: [Definition; 23] = [
+const RECORDS: [Definition; 24] = [
     stored::<EndpointRecord>(),
     stored::<LaneRecord>(),
     stored::<HealthRecord>(),
     stored::<DroppedListRecord>(),
     stored::<LossRecord>(),
     stored::<ReadingsRecord>(),
+    stored::<ThrottlingRecord>(),
     stored::<BatchSizeRecord>(),
     plain::<PolicyRecord>(),
     plain::<AttemptRecord>(),

@@ -250,8 +250,8 @@ impl Metrics {
             endpoints: make.gauges("endpoints", "Endpoints in the partitions of this process. Take the sum over processes", "status"),
             endpoints_paced: make.gauge(
                 "endpoints_paced",
-                "Endpoints with events that wait because of their rate, or because they were just enabled. Take the \
-                 sum over processes",
+                "Endpoints with events that wait because of their rate or their receiver's 429s, or because they were \
+                 just enabled. Take the sum over processes",
             ),
             queue_messages: make.gauges("intake_queue_messages", "Messages that wait in a queue of RabbitMQ. Take the maximum over processes", "queue"),
             queue_lag: make.register(GaugeVec::new(

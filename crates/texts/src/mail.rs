@@ -228,6 +228,11 @@ texts! {
             es: "El webhook se acaba de habilitar. Al principio enviamos despacio para proteger tu servidor y después \
                  aceleramos automáticamente.",
         }
+        found_pace {
+            en: "Your server has answered 429, so we send more slowly. Raise its rate limit, or choose fewer events.",
+            es: "Tu servidor respondió 429, así que enviamos más despacio. Aumenta su límite de solicitudes o elige \
+                 menos eventos.",
+        }
         /// Follows the advice on the repair.
         test_and_enable {
             en: "When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive \

@@ -19,6 +19,8 @@ promises!(
     no_forecast_covers_a_time_in_which_a_gentle_start_held_events_back,
     a_slow_receiver_gets_its_forecast_during_a_gentle_start,
     the_waits_for_retries_are_part_of_a_forecast,
+    a_receiver_that_answers_429_is_shown_as_paced_with_a_forecast,
+    a_rate_is_advised_if_no_pace_is_found,
     a_failing_endpoint_shows_its_next_attempt,
     a_recovering_endpoint_shows_its_next_attempt,
     the_webhook_form_sets_and_removes_the_rate,
@@ -198,6 +200,65 @@ async fn the_waits_for_retries_are_part_of_a_forecast(kind: StoreKind) {
     service.pass(Duration::from_secs(30));
     // Nine events in 39 seconds, and 50 are left.
     assert_eq!(deliver(&service, &path, 9, 10).await["forecast"]["catch_up_seconds"], 4 * 60);
+}
+
+/// An endpoint with 100 events that have waited for a minute. Its receiver has just answered 429 for the second time.
+async fn throttled(kind: StoreKind, policy: Policy) -> (Service, String) {
+    let service = Service::with_policy(kind, policy).await;
+    service.put("/v1/workspaces/acme", r#"{"plan":"advanced"}"#).await;
+    let path = create(&service, json!({})).await;
+    for number in 0..100 {
+        service.append(&path, &format!("old-{number}")).await;
+    }
+    service.pass(Duration::from_secs(60));
+    service.throttle(&path, RETRY).await;
+    let health = service.get(&path).await.body["health"].take();
+    assert_eq!(health["detail"], "waiting for the endpoint to recover");
+    service.pass(Duration::from_secs(30));
+    service.throttle(&path, RETRY).await;
+    (service, path)
+}
+
+async fn a_receiver_that_answers_429_is_shown_as_paced_with_a_forecast(kind: StoreKind) {
+    let (service, path) = throttled(kind, Policy::default()).await;
+    let mut browser = Browser::of(&service, "acme", true).await;
+    let console_path = path.replace("/v1", "/console");
+    service.pass(Duration::from_secs(30));
+    let health = deliver(&service, &path, 1, 10).await;
+    assert_eq!((&health["state"], &health["backlog_seconds"]), (&json!("paced"), &json!(50)), "{health}");
+    let page = browser.get(&console_path).await.text;
+    assert!(page.contains("we limit requests to 2 per second") && page.contains("queued events take 50"), "{page}");
+
+    service.pass(Duration::from_secs(1));
+    service.throttle(&path, AfterFailure::Drop).await;
+    let health = deliver(&service, &path, 12, 10).await;
+    assert_eq!((&health["state"], &health["overloaded"]), (&json!("paced"), &json!(false)), "{health}");
+    assert_eq!(health["forecast"], json!({"delay_seconds": 86, "catch_up_seconds": 86}));
+    assert!(health["detail"].as_str().unwrap().contains("429, so requests are limited to 1 per second"), "{health}");
+    assert_eq!(paced_endpoints(&service).await, 1);
+    let page = browser.get(&console_path).await.text;
+    assert!(page.contains("we limit requests to 1 per second") && page.contains("will be empty in about"), "{page}");
+
+    // A receiver that takes longer than the pace allows for is not held back by it.
+    assert_eq!(deliver(&service, &path, 1, 1_500).await["state"], "ok");
+}
+
+async fn a_rate_is_advised_if_no_pace_is_found(kind: StoreKind) {
+    let mut policy = Policy::default();
+    policy.quota.limit = 2;
+    let (service, path) = throttled(kind, policy).await;
+    let mut browser = Browser::of(&service, "acme", true).await;
+    for state in ["failing", "stopped"] {
+        if state == "stopped" {
+            service.pass(Duration::from_secs(30));
+            service.throttle(&path, RETRY).await;
+        }
+        let health = service.get(&path).await.body["health"].take();
+        assert_eq!(health["state"], state);
+        assert!(health["detail"].as_str().unwrap().ends_with("one request per second, set a rate"), "{health}");
+        let page = browser.get(&path.replace("/v1", "/console")).await.text;
+        assert!(page.contains("If your server allows fewer, limit the rate"), "{page}");
+    }
 }
 
 async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {

@@ -5,6 +5,7 @@
 mod on_virtual_time;
 
 use std::collections::BTreeMap;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
@@ -97,6 +98,39 @@ async fn retry_after_delays_all_lanes_of_an_endpoint() {
     let requests = receiver.requests();
     assert!(requests[1].at - requests[0].at >= Duration::from_secs(2), "{:?}", requests[1].at - requests[0].at);
     assert_eq!(requests.len(), 51);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_receiver_that_allows_ten_requests_per_second_gets_all_events_and_stays_enabled() {
+    let (events, delays, quota) = sized((120, "1s,2s,3s", "6"), (1_000, "30s,60s,90s", "30"));
+    let service = Service::start(&[("RECADERO_RETRY_DELAYS", delays), ("RECADERO_QUOTA_LIMIT", quota)]).await;
+    let started = Instant::now();
+    let by_second = Mutex::new(BTreeMap::<u64, u32>::new());
+    let receiver = Receiver::start(move |_| {
+        let mut by_second = by_second.lock().unwrap();
+        let requests = by_second.entry(started.elapsed().as_secs()).or_default();
+        *requests += 1;
+        if *requests > 10 { Response::status(429) } else { Response::ok() }
+    })
+    .await;
+    let endpoint = service.connect("acme", &format!("{}/", receiver.url())).await;
+    service.publish_for_contacts("acme", events).await;
+    let mut was_paced = false;
+    loop {
+        let shown = service.get_endpoint(&endpoint).await;
+        assert!(shown["status"] == "enabled" && started.elapsed() < Duration::from_secs(600), "{shown}");
+        was_paced |= shown["health"]["state"] == "paced";
+        if shown["backlog"]["events"] == 0 && receiver.count() >= events {
+            break;
+        }
+        tokio::time::sleep(Duration::from_millis(250)).await;
+    }
+    let failures = service.failures("acme").await;
+    report(&[("failures that count", failures.into()), ("all delivered after", format_duration(started.elapsed()))]);
+    assert!(was_paced);
+    assert_eq!(receiver.count() as u64, events as u64 + failures);
+    assert_complete_and_in_order(&receiver, "/", events);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -6,6 +6,7 @@
 mod archive;
 mod replays;
 mod moves;
+mod found_pace;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};

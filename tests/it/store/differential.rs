@@ -75,7 +75,7 @@ fn policy(profile: Profile, seed: u64) -> Policy {
         backlog_borrow: profile == Profile::Borrowing,
         memory_max: (profile == Profile::Borrowing).then_some(1 << 30),
         retry_delays: vec![MINUTE / 2, MINUTE],
-        quota: Quota { limit: 4, window: 10 * MINUTE, scope },
+        quota: Quota { limit: if profile == Profile::Throttled { 30 } else { 4 }, window: 10 * MINUTE, scope },
         recovery: vec![MINUTE, 5 * MINUTE],
         limits: Limits {
             endpoints: 4,
@@ -183,6 +183,9 @@ const TIMEOUT_RESULTS: &[&str] = &["renewed Ok(true)", "renewed Ok(false)"];
 /// The same for a run with chat channels.
 const CHAT_RESULTS: &[&str] = &["format: Slack", "Some(429)"];
 
+/// The same for a run with many 429s.
+const THROTTLED_RESULTS: &[&str] = &["pace: 1, delivered: 0", "pace: 4, delivered"];
+
 /// The same for a run with postponed lanes.
 const POSTPONEMENT_RESULTS: &[&str] = &["postponed Ok([true])", "postponed Ok([false])"];
 
@@ -247,6 +250,12 @@ async fn the_stores_agree_on_steps_of_the_clock() {
 #[tokio::test]
 async fn the_stores_agree_on_chat_channels() {
     assert_stores_agree(Run::new(Profile::Chat, 780, OPS / 2), CHAT_RESULTS).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_the_pace_of_receivers_that_answer_429() {
+    assert_stores_agree(Run::new(Profile::Throttled, 790, OPS / 2), THROTTLED_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -222,6 +222,7 @@ impl Model {
         endpoint.recorded.push((lease.delivery.0.clone(), lease.attempt, "skipped"));
         let delivery = endpoint.deliveries.get_mut(&lease.delivery).expect("the claim added it");
         (delivery.state, delivery.finished) = (DeliveryState::Skipped, Some(at));
+        endpoint.health.has_just_failed = false;
         endpoint.update_gentle_start();
     }
 
@@ -253,6 +254,7 @@ impl Model {
             return self.apply_split(&lease, events);
         }
         let endpoint = self.endpoint(&lease.endpoint);
+        endpoint.health.has_just_failed = !delivered;
         let is_current = endpoint.enable_epoch == lease.enable_epoch;
         // A disabled endpoint is attempted only to find out whether it has recovered.
         let is_recovery = is_current && endpoint.disabled.is_some();

@@ -29,7 +29,13 @@ pub struct Health {
     /// The requests since the rate was changed or the endpoint was enabled.
     requests_ms: Vec<u64>,
     gentle_start: Option<GentleStart>,
-    /// Whether there ever was a rate or a gentle start.
+    /// When a 429 last counted in the error quota, before the last commit.
+    previous_429_ms: Option<u64>,
+    /// Whether the last commit was such a 429, and the store has not reported the pace after it.
+    has_new_429: bool,
+    /// Whether the last commit was a failure.
+    pub has_just_failed: bool,
+    /// Whether there ever was a rate, a gentle start or a found pace.
     was_paced: bool,
 }
 
@@ -63,7 +69,7 @@ impl Health {
         self.resumed_ms.max(self.probe.as_ref().map_or(0, |probe| probe.not_before_ms))
     }
 
-    /// Whether a rate or a gentle start may have delayed an attempt.
+    /// Whether a rate, a gentle start or a found pace may have delayed an attempt.
     pub fn was_paced(&self) -> bool {
         self.was_paced
     }
@@ -205,10 +211,11 @@ impl Model {
     /// Whether a failure counts in the error quota: not if another one of the endpoint has counted since the lease.
     pub fn counts_in_quota(&mut self, lease: &Lease) -> bool {
         let at = self.at;
-        let last_counted = &mut self.endpoint(&lease.endpoint).health.last_counted;
-        let counts = last_counted.is_none_or(|last| last < lease.granted);
+        let health = &mut self.endpoint(&lease.endpoint).health;
+        let counts = health.last_counted.is_none_or(|last| last < lease.granted);
         if counts {
-            *last_counted = Some(at);
+            health.last_counted = Some(at);
+            health.has_new_429 = lease.ended.as_ref().is_some_and(|ended| ended.status == Some(429));
         }
         counts
     }
@@ -244,6 +251,32 @@ impl Model {
         let endpoint = self.endpoint(endpoint);
         endpoint.health.failed_recoveries += 1;
         endpoint.schedule_recovery(&settings, now_ms);
+    }
+
+    /// Checks how a commit has changed the found pace. The second 429 within a minute begins it, only a 429 lowers it, and
+    /// no failure ends it while the endpoint is enabled.
+    pub fn check_found_pace(&mut self, id: &str, before: Option<u32>, after: Option<u32>) {
+        let (now_ms, on_schedule) = (self.now_ms, self.on_schedule);
+        let endpoint = self.endpoint(id);
+        let is_enabled = endpoint.disabled.is_none();
+        let health = &mut endpoint.health;
+        let is_429 = std::mem::take(&mut health.has_new_429);
+        let previous_ms = if is_429 { health.previous_429_ms.replace(now_ms) } else { None };
+        let is_second = previous_ms.is_some_and(|previous_ms| now_ms - previous_ms < 60_000);
+        let is_right = match (before, after) {
+            (None, Some(_)) => previous_ms.is_some(),
+            (Some(before), Some(after)) => after >= before || is_429 && after == before / 2,
+            (Some(_), None) => !(is_enabled && health.has_just_failed),
+            (None, None) => !(is_enabled && is_second && on_schedule),
+        };
+        if after.is_some() {
+            health.gentle_start = None;
+            health.was_paced = true;
+        }
+        if !is_right {
+            let text = format!("the found pace of {id} goes from {before:?} to {after:?}, with 429 = {is_429}");
+            self.violation(Invariant::Pace, text);
+        }
     }
 
     /// Only a gentle start that has left its lowest pace can have overloaded the receiver.

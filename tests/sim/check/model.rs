@@ -250,6 +250,7 @@ impl Model {
                     self.process(process).crashed = Some(at);
                 }
             }
+            TraceEvent::FoundPace { endpoint, before, after } => self.check_found_pace(endpoint, *before, *after),
             TraceEvent::StartSlowed { endpoint } => self.check_slowed_start(endpoint),
             TraceEvent::ConsumerDisconnected { .. } => self.on_schedule = false,
             TraceEvent::ProcessCrashed { process } => {

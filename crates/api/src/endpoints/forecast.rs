@@ -45,7 +45,8 @@ impl Service {
         // A long lane fills its batches, even if the other lanes do not.
         let per_request = endpoint.config.batch.map_or(1, |limits| u64::from(limits.max_events).max(1));
         let Some(request_ms) = deliveries.map(|it| it.row.duration_ms).min() else { return Ok(None) };
-        if endpoint.health.pace.start.is_some_and(|start| start.holds_back(endpoint.config.lanes, request_ms)) {
+        if endpoint.health.pace.gentle_start().is_some_and(|start| start.holds_back(endpoint.config.lanes, request_ms))
+        {
             return Ok(None);
         }
         let rounded = |ms: u64| rounded_up(ms.div_ceil(1_000));

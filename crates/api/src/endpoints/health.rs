@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::rfc3339;
+use recadero_core::reporting::notice::DisableReason;
+use recadero_core::settings::pace::GentleStart;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::scans::Discard;
 use recadero_texts::Locale;
@@ -23,7 +25,7 @@ const OVERLOAD_AGE_MIN_MS: u64 = 60_000;
 pub enum HealthState {
     /// Nothing but earlier events of the same lane.
     Ok,
-    /// The configured rate.
+    /// The configured rate, or the pace that the receiver's 429s have set.
     Paced,
     /// The endpoint was enabled, and events are sent slowly at first.
     Starting,
@@ -43,12 +45,16 @@ pub struct Health {
     pub state: HealthState,
     /// When a failing or recovering endpoint is tried again, in Unix milliseconds. `None` if that is now.
     pub next_attempt_ms: Option<u64>,
-    /// How long the waiting events take at the configured rate. `None` without a rate or without events.
+    /// How long the waiting events take at the configured rate or the found pace. `None` without both, or without events.
     pub backlog_time: Option<Duration>,
     /// Whether more events arrive than the rate allows.
     pub is_overloaded: bool,
     /// How much longer a gentle start keeps the pace that a failure has halved.
     pub slowed_for: Option<Duration>,
+    /// The requests per second, if the receiver's 429s have set a pace that is lower than its rate and its lanes allow.
+    pub found_pace: Option<u32>,
+    /// Whether the receiver may allow less than the lowest pace, so that only a rate helps.
+    pub needs_rate: bool,
 }
 
 impl Health {
@@ -56,35 +62,59 @@ impl Health {
     pub fn of(endpoint: &Endpoint, service: &Service) -> Self {
         let now_ms = service.now_ms();
         let (health, events) = (&endpoint.health, endpoint.backlog_events);
+        let request_ms = endpoint.last_attempt.as_ref().map_or(0, |last| last.row.duration_ms);
+        let holds_back = |start: &GentleStart| start.holds_back(endpoint.config.lanes, request_ms);
+        let is_below_rate = health.pace.demanded_interval_us() > health.pace.interval_us;
+        let found = if is_below_rate { health.pace.found().filter(holds_back) } else { None };
+        let mut pace = health.pace;
+        if found.is_none() {
+            pace.forget_found();
+        }
         let state = match endpoint.status() {
             EndpointStatus::Disabled if health.probe.is_some() => HealthState::Recovering,
             EndpointStatus::Disabled | EndpointStatus::Paused => HealthState::Stopped,
             EndpointStatus::Enabled if service.is_postponed(endpoint) => HealthState::Postponed,
             EndpointStatus::Enabled if health.probe.is_some() => HealthState::Failing,
-            EndpointStatus::Enabled if events == 0 || !health.pace.delays_events(now_ms) => HealthState::Ok,
-            EndpointStatus::Enabled if health.pace.start.is_some() => HealthState::Starting,
+            EndpointStatus::Enabled if events == 0 || !pace.delays_events(now_ms) => HealthState::Ok,
+            EndpointStatus::Enabled if pace.gentle_start().is_some() => HealthState::Starting,
             EndpointStatus::Enabled => HealthState::Paced,
         };
-        let has_rate = health.pace.interval_us > 0 && events > 0;
-        let backlog_us = health.pace.interval_us.saturating_mul(events.div_ceil(events_per_request(endpoint)));
+        let requests = events.div_ceil(events_per_request(endpoint));
+        let backlog_us = pace.demanded_interval_us().saturating_mul(requests);
+        let at_rate_us = pace.interval_us.saturating_mul(requests);
         // All events that have arrived since the oldest one are still waiting. Their number shows how fast they arrive.
         let age_ms = endpoint.oldest_ms.map_or(0, |oldest_ms| now_ms.saturating_sub(oldest_ms));
         let is_sending = matches!(state, HealthState::Ok | HealthState::Paced);
-        let request_ms = endpoint.last_attempt.as_ref().map_or(0, |last| last.row.duration_ms);
-        let limiting_start = health.pace.start.filter(|start| start.holds_back(endpoint.config.lanes, request_ms));
+        let limiting_start = pace.gentle_start().filter(holds_back);
         let steady_ms = limiting_start.map_or(0, |start| start.steady_until_ms.saturating_sub(now_ms));
         Self {
             state,
             next_attempt_ms: endpoint.next_probe_ms.filter(|at_ms| *at_ms > now_ms && state != HealthState::Stopped),
-            backlog_time: has_rate.then(|| rounded_up(backlog_us.div_ceil(1_000_000))),
-            is_overloaded: is_sending && age_ms >= OVERLOAD_AGE_MIN_MS && backlog_us / 1_000 > age_ms,
+            backlog_time: (backlog_us > 0).then(|| rounded_up(backlog_us.div_ceil(1_000_000))),
+            is_overloaded: is_sending && age_ms >= OVERLOAD_AGE_MIN_MS && at_rate_us / 1_000 > age_ms,
             slowed_for: (steady_ms > 0).then(|| rounded_up(steady_ms.div_ceil(1_000))),
+            found_pace: found.map(|found| found.pace),
+            needs_rate: needs_rate(endpoint, state),
         }
     }
 
     /// One line for people.
     fn detail(&self) -> Option<String> {
+        let advice = self.needs_rate.then(|| {
+            "the receiver keeps answering 429; if it allows less than one request per second, set a rate".to_owned()
+        });
+        let parts: Vec<_> = self.delay().into_iter().chain(advice).collect();
+        (!parts.is_empty()).then(|| parts.join("; "))
+    }
+
+    fn delay(&self) -> Option<String> {
         let backlog_time = self.backlog_time.map(|time| Locale::En.duration(time));
+        if let (HealthState::Paced, Some(pace), Some(time)) = (self.state, self.found_pace, &backlog_time) {
+            return Some(format!(
+                "the receiver has answered 429, so requests are limited to {pace} per second; at this rate the backlog \
+                 takes {time}"
+            ));
+        }
         match (self.state, backlog_time) {
             (HealthState::Postponed, _) => {
                 Some("delayed by an outage on the platform's side; the events wait in order".to_owned())
@@ -104,6 +134,18 @@ impl Health {
             (HealthState::Paced, Some(time)) => Some(format!("at this rate the backlog takes {time}")),
             (HealthState::Ok | HealthState::Paced | HealthState::Stopped, _) => None,
         }
+    }
+}
+
+/// Whether 429s have brought the endpoint down to the lowest pace, or have disabled it.
+fn needs_rate(endpoint: &Endpoint, state: HealthState) -> bool {
+    let is_429 = endpoint.last_attempt.as_ref().is_some_and(|last| last.row.status == Some(429));
+    if !is_429 || endpoint.config.format.is_chat() {
+        return false;
+    }
+    match endpoint.disabled {
+        Some(disabled) => disabled.reason == DisableReason::Quota,
+        None => state == HealthState::Failing && endpoint.health.pace.found().is_some_and(|found| found.pace == 1),
     }
 }
 
@@ -131,7 +173,7 @@ pub(super) fn rounded_up(seconds: u64) -> Duration {
 #[schema(as = Health)]
 pub struct HealthView {
     /// - `ok`: events are sent as they arrive.
-    /// - `paced`: events wait because of the rate.
+    /// - `paced`: events wait because of the rate, or because the receiver has answered 429.
     /// - `starting`: the endpoint was enabled, and its events are sent slowly at first.
     /// - `failing`: the endpoint has an outage. Single events are tried, and the others wait until one is delivered.
     /// - `recovering`: the endpoint is disabled, and is tried again automatically.
@@ -144,8 +186,8 @@ pub struct HealthView {
     /// When a failing or recovering endpoint is tried again. Null for others, and while the attempt is in progress.
     #[schema(format = DateTime)]
     next_attempt_at: Option<String>,
-    /// How long the waiting events take at the configured rate, in seconds. Null without a rate or without events. With
-    /// batches, it is an estimate.
+    /// How long the waiting events take at the configured rate, or at the pace that 429s have set, in seconds. Null without
+    /// such a limit or without events. With batches, it is an estimate.
     backlog_seconds: Option<u64>,
     /// Whether more events arrive than the rate allows. Estimated from the waiting events.
     overloaded: bool,

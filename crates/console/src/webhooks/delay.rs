@@ -29,11 +29,14 @@ impl Delay {
         if forecast.is_full {
             late = format!("{} {late}", texts.full);
         }
+        if let Some(pace) = health.found_pace {
+            late = format!("{} {late}", (texts.found_pace)(pace));
+        }
         if let Some(time) = forecast.catch_up {
             return Self { text: format!("{late} {}", (texts.catches_up)(&duration(time))), is_warning: false };
         }
         let mut sentences = vec![late.as_str(), texts.stays_behind];
-        if health.is_overloaded || health.state == HealthState::Paced {
+        if health.is_overloaded || health.state == HealthState::Paced && health.found_pace.is_none() {
             sentences.push(texts.overloaded);
         }
         sentences.push(advice);
@@ -48,6 +51,9 @@ impl Delay {
     /// Returns `None` if nothing but earlier events delays an event, or if the endpoint's state explains the delay.
     pub fn of(texts: &Texts, health: &Health) -> Option<Self> {
         let texts = &texts.delay;
+        if health.needs_rate {
+            return Some(Self { text: texts.needs_rate.to_owned(), is_warning: false });
+        }
         let backlog_time = health.backlog_time.map(|time| (texts.backlog_time)(&duration(time)));
         let text = match (health.state, backlog_time) {
             (HealthState::Starting, _) => match health.slowed_for {
@@ -57,7 +63,10 @@ impl Delay {
             (HealthState::Ok | HealthState::Paced, Some(backlog_time)) if health.is_overloaded => {
                 format!("{} {backlog_time}", texts.overloaded)
             }
-            (HealthState::Paced, Some(backlog_time)) => backlog_time,
+            (HealthState::Paced, Some(backlog_time)) => match health.found_pace {
+                Some(pace) => format!("{} {backlog_time}", (texts.found_pace)(pace)),
+                None => backlog_time,
+            },
             _ => return None,
         };
         Some(Self { text, is_warning: health.is_overloaded })

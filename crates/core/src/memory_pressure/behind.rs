@@ -5,7 +5,7 @@
 //!
 //! An endpoint is behind in any of these cases:
 //!
-//! - Its rate does not let it finish its backlog within a minute.
+//! - Its rate, or the pace that its receiver's 429s have set, does not let it finish its backlog within a minute.
 //! - Its receiver is too slow for that, even at its best recent speed.
 //! - Most of its events wait in lanes whose last attempt has failed.
 //!
@@ -28,7 +28,7 @@ pub struct Backlog {
     pub longest_lane: u64,
     /// The events in lanes whose last attempt failed.
     pub in_failing_lanes: u64,
-    /// The time between two requests that its rate demands, or 0.
+    /// The time between two requests that its rate or its found pace demands, or 0.
     pub interval_us: u64,
     /// The deliveries among the newest [`BEHIND_ROWS`] rows.
     pub deliveries: Vec<Delivery>,

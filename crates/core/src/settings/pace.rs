@@ -1,10 +1,11 @@
 //! How fast events are sent to an endpoint.
 //!
-//! Two things limit the pace:
+//! Three things limit the pace:
 //!
 //! - A **rate** that the owner or the operator has configured, with a burst.
 //! - A **gentle start** after the endpoint was enabled. It begins with one attempt at a time and doubles while events are
 //!   delivered, so a receiver that has just recovered is not overrun by its backlog.
+//! - A **found pace** for a receiver that answers 429. It follows the same curve.
 //!
 //! An attempt takes a *token*. The time of the next token is all that is stored (GCRA), so the rate is exact for any
 //! number of processes. A lane that must wait reserves its token, and lanes therefore get their turns in the order in
@@ -61,7 +62,7 @@ pub struct Pace {
     pub burst: u32,
     /// Until when tokens have been taken, in Unix microseconds.
     pub taken_until_us: u64,
-    /// Set during a gentle start.
+    /// Set during a gentle start, and while the pace of a receiver that answers 429 is limited in the same way.
     pub start: Option<GentleStart>,
 }
 
@@ -74,7 +75,7 @@ pub struct GentleStart {
     pub delivered: u32,
     /// The pace does not increase before this time, in Unix milliseconds.
     pub steady_until_ms: u64,
-    /// The number of failures that have halved the pace.
+    /// The number of failures that have halved the pace. It is 0 if 429s have set the pace.
     pub failures: u32,
 }
 

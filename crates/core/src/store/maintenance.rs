@@ -169,7 +169,7 @@ pub struct MaintenanceStep {
     pub oldest_ms: u64,
     /// The same for enabled endpoints only.
     pub oldest_enabled_ms: u64,
-    /// The number of endpoints with events that wait because of their rate or a gentle start.
+    /// The number of endpoints with events that wait because of their rate, a gentle start or the 429s of their receiver.
     pub paced_endpoints: u64,
     /// The endpoints whose client certificate expires soon. Each certificate is reported once, with a notice to the owner.
     pub expiring_certificates: Vec<(WorkspaceId, EndpointId)>,

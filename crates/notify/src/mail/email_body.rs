@@ -315,7 +315,7 @@ fn how_to_catch_up(texts: &Mail, facts: &Facts, endpoint: &Endpoint) -> &'static
     if facts.is_our_outage {
         texts.after_our_outage
     } else if endpoint.health.pace.start.is_some_and(|start| start.holds_back(endpoint.config.lanes, request_ms)) {
-        texts.starting
+        if endpoint.health.pace.found().is_some() { texts.found_pace } else { texts.starting }
     } else if endpoint.config.format.is_chat() {
         texts.channel_behind
     } else {

@@ -70,6 +70,12 @@ else
   call('HDEL', endpoint.key, 'chat_rate')
 end
 set_rate(endpoint, args.rate)
+-- A found pace is that of the previous receiver.
+if args.changes_url and Health.has_found_pace(health) then
+  local previous_us = Health.token_interval_us(health)
+  Health.end_start(health)
+  Health.renew_tokens(endpoint, previous_us)
+end
 local can_recover = args.can_recover and 1 or 0
 if health.can_recover ~= can_recover then
   health.can_recover = can_recover

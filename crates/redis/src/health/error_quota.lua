@@ -1,33 +1,22 @@
 -- Counts failures in the window of the error quota, which `endpoint_state` describes.
---@include health/endpoint_state
---@records failure scope
+--@include health/endpoint_state health/pace
+--@records attempt failure scope
 --@constants TOKEN_FAILURE_INTERVAL_MS
 local ErrorQuota = {}
 
--- Interrupts a gentle start and halves its pace. A failure at the lowest pace is no sign of overload.
-function ErrorQuota.slow_down(endpoint)
-  local health, interval_us = endpoint.health, Health.token_interval_us(endpoint.health)
-  if health.start_pace > 1 then
-    local steady_ms = math.min(STEADY_MS * 2 ^ math.min(health.start_failures, 16), STEADY_MS_MAX)
-    health.start_pace, health.start_delivered = math.floor(health.start_pace / 2), 0
-    health.steady_until_ms, health.start_failures = now + steady_ms, health.start_failures + 1
-  end
-  Health.renew_tokens(endpoint, interval_us)
-  health.taken_until_us = math.max(health.taken_until_us, (now + PAUSE_MS) * 1000)
-end
-
 -- Adds a failure to the window of the error quota. Returns whether the window now holds too many. When the count passes
 -- half of the quota, records a warning, at most one per window.
-function ErrorQuota.exceeds_quota(lane, attempt, ended_ms)
-  local endpoint = lane.endpoint
+function ErrorQuota.exceeds_quota(lane, request)
+  local endpoint, attempt = lane.endpoint, read_attempt(lane.attempt)
   endpoint.counted_failures, endpoint.changed = endpoint.counted_failures + 1, true
-  if endpoint.is_restricted == 1 and Health.of(endpoint).start_pace > 0 then
-    ErrorQuota.slow_down(endpoint)
-    Health.save(endpoint)
+  if request.is_429 == 1 then
+    Pace.record_429(endpoint, math.max(request.retry_delay_ms, request.retry_after_ms))
+  else
+    Pace.record_failure(endpoint)
   end
   local owner = EndpointState.quota_owner(endpoint)
   local failure = make_failure(endpoint_id(endpoint), lane_name(lane), attempt.seq, attempt.retry_cycle, attempt.number)
-  call('ZADD', owner.failures, ended_ms, failure)
+  call('ZADD', owner.failures, request.ended_ms, failure)
   call('ZREMRANGEBYSCORE', owner.failures, '-inf', now - policy.quota_window_ms)
   local count = call('ZCARD', owner.failures)
   if count > policy.quota_limit then return true end

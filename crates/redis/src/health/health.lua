@@ -5,7 +5,7 @@
 -- the health restricts its attempts or awaits a delivery. Most calls need not read it.
 --@include lanes/lane_state
 --@records health step
---@constants LANES_PER_SECOND FULL_PACE STEADY_MS STEADY_MS_MAX PAUSE_MS
+--@constants LANES_PER_SECOND PACE_IDLE_MS_MAX
 local Health = {}
 
 function Health.of(endpoint)
@@ -18,6 +18,9 @@ function Health.token_interval_us(health)
   local of_start = health.start_pace > 0 and math.floor(1000000 / health.start_pace) or 0
   return math.max(health.interval_us, of_start)
 end
+
+-- Whether the fields of a gentle start hold a found pace. See `settings::found_pace`.
+function Health.has_found_pace(health) return health.steady_until_ms > 0 and health.start_failures == 0 end
 
 function Health.save(endpoint)
   local health = endpoint.health
@@ -110,14 +113,14 @@ function Health.choose_prober(endpoint)
   if health.prober ~= prober or health.witness ~= witness then Health.save(endpoint) end
 end
 
--- Ends a gentle start.
+-- Ends a gentle start or a found pace.
 function Health.end_start(health)
   health.start_pace, health.start_delivered, health.steady_until_ms, health.start_failures = 0, 0, 0, 0
 end
 
--- A gentle start ends when no event waits.
+-- A gentle start ends when no event waits. A found pace does not.
 function Health.end_start_if_empty(endpoint)
-  if endpoint.health.start_pace == 0 then return end
+  if endpoint.health.start_pace == 0 or Health.has_found_pace(endpoint.health) then return end
   load_all_lanes(endpoint)
   if sum_backlog(endpoint.lanes) == 0 then Health.end_start(endpoint.health) end
 end
@@ -141,6 +144,12 @@ end
 -- Puts a lane that has to wait for a token into the right state. Returns when it is due, or nil if it need not wait.
 function Health.wait_for_token(lane)
   local endpoint, health = lane.endpoint, Health.of(lane.endpoint)
+  local is_idle = health.is_probing == 0 and health.taken_until_us + PACE_IDLE_MS_MAX * 1000 < now * 1000
+  if is_idle and Health.has_found_pace(health) then
+    Health.end_start(health)
+    Health.save(endpoint)
+    if health.interval_us == 0 then return nil end
+  end
   local interval_us, now_us = Health.token_interval_us(health), now * 1000
   local has_token = lane.state == WAITING_WITH_TOKEN
   if health.start_pace > 0 then

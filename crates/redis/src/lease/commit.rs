@@ -321,6 +321,7 @@ fn commit_arguments(commit: &Commit, policy: &Policy) -> CommitArguments {
         scope: scope as u8,
         evidence: evidence as u8,
         retry_after_ms: commit.retry_after.map_or(0, millis),
+        is_429: commit.pause_after_429().is_some().into(),
         is_last_attempt: is_last_attempt.into(),
         holds: (commit.next == AfterFailure::Hold).into(),
         retry_delay_ms: millis(retry_delay),

@@ -129,8 +129,7 @@ function Failures.record_failure(lane, request)
   if request.scope == SCOPE_GONE then
     Failures.disable_after_failure(endpoint, 'gone')
     effect.is_disabled = 1
-  elseif ErrorQuota.counts_in_quota(lane, request)
-    and ErrorQuota.exceeds_quota(lane, read_attempt(lane.attempt), request.ended_ms) then
+  elseif ErrorQuota.counts_in_quota(lane, request) and ErrorQuota.exceeds_quota(lane, request) then
     Failures.disable_after_failure(endpoint, 'quota')
     effect.is_disabled = 1
   elseif request.evidence == EVIDENCE_CONCLUSIVE then

@@ -1,5 +1,5 @@
 -- Records the classes of outcomes after which the head leaves its lane in good order. See `outcomes`.
---@include logs/statistics lanes/release lanes/delivered lease/followers
+--@include logs/statistics lanes/release lanes/delivered lease/followers health/pace
 local Successes = {}
 
 -- The head is delivered or skipped, and so are its followers. These events stay in the list as kept payloads.
@@ -21,18 +21,6 @@ function Successes.end_probing(endpoint)
     local due_ms = now + math.floor((position - 1) * 1000 / LANES_PER_SECOND)
     end_lease(lane)
     set_state(lane, due_ms > now and WAITING or READY, due_ms)
-  end
-end
-
--- Counts a delivery in a gentle start.
-function Successes.speed_up(health)
-  if health.start_pace == 0 or now < health.steady_until_ms then return end
-  health.start_delivered = health.start_delivered + 1
-  if health.start_delivered >= health.start_pace then
-    health.start_pace, health.start_delivered = health.start_pace * 2, 0
-  end
-  if health.start_pace >= FULL_PACE or math.floor(1000000 / health.start_pace) <= health.interval_us then
-    Health.end_start(health)
   end
 end
 
@@ -59,7 +47,7 @@ function Successes.record_delivery(lane, request)
     health.awaits_delivery = 0
     if health.is_probing == 1 and not Health.waits_for_prober(lane) then Successes.end_probing(endpoint) end
     local interval_us = Health.token_interval_us(health)
-    Successes.speed_up(health)
+    Pace.speed_up(endpoint)
     Health.renew_tokens(endpoint, interval_us)
     Health.end_start_if_empty(endpoint)
     Health.save(endpoint)

@@ -32,7 +32,7 @@ function Maintain.repair_lanes(endpoint)
   end
 end
 
--- Whether events wait because of the endpoint's rate or a gentle start.
+-- Whether events wait because of the endpoint's rate, a gentle start or a found pace.
 function Maintain.is_paced(endpoint, events)
   if endpoint.is_restricted == 0 or events == 0 or not may_send(endpoint) then return false end
   local health = Health.of(endpoint)

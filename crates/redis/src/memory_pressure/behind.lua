@@ -35,7 +35,11 @@ function Behind.is_behind(endpoint)
     if lane.pool == SUSPECT then in_failing_lanes = in_failing_lanes + lane.waiting_events end
   end
   local receiver_us, per_request = Behind.best_delivery(endpoint)
-  local interval_us = endpoint.is_restricted == 1 and Health.of(endpoint).interval_us or 0
+  local interval_us = 0
+  if endpoint.is_restricted == 1 then
+    local health = Health.of(endpoint)
+    interval_us = Health.has_found_pace(health) and Health.token_interval_us(health) or health.interval_us
+  end
   local by_rate_us = math.floor(events / per_request) * interval_us
   return 2 * in_failing_lanes > events or math.max(longest_lane * receiver_us, by_rate_us) > BEHIND_AFTER_US
 end

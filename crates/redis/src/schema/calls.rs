@@ -97,6 +97,8 @@ record! {
         evidence: u8,
         /// How long the receiver asks to wait, or 0.
         retry_after_ms: u64,
+        /// 1 if the receiver has answered 429.
+        is_429: u8,
         is_last_attempt: u8,
         /// 1 if the event is held after its last attempt.
         holds: u8,

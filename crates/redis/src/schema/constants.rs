@@ -14,6 +14,7 @@ use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::reporting::loss::{LOSS_PAUSE_MS, LOSS_WARNING_PREFIX};
 use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, PROGRESS_EVENTS_MIN, PROGRESS_PERIOD_MS};
+use recadero_core::settings::found_pace::{AFTER_PAUSE_MS, IDLE_MS_MAX, THROTTLING_WINDOW_MS};
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
@@ -196,6 +197,9 @@ fn rules() -> Vec<(&'static str, String)> {
         ("ROWS_FLOOR", ROWS_FLOOR.to_string()),
         ("SPLITS_MAX", SPLITS_MAX.to_string()),
         ("STATS_HOURS", STATS_HOURS.to_string()),
+        ("THROTTLING_WINDOW_MS", THROTTLING_WINDOW_MS.to_string()),
+        ("AFTER_PAUSE_MS", AFTER_PAUSE_MS.to_string()),
+        ("PACE_IDLE_MS_MAX", IDLE_MS_MAX.to_string()),
         ("STEADY_MS", STEADY_MS.to_string()),
         ("STEADY_MS_MAX", STEADY_MS_MAX.to_string()),
         ("TOKEN_FAILURE_INTERVAL_MS", TOKEN_FAILURE_INTERVAL_MS.to_string()),

@@ -44,6 +44,7 @@ includes!(
     "health/error_quota",
     "health/health",
     "health/outage",
+    "health/pace",
     "health/rate",
     "identity/identity",
     "identity/jump_target",

@@ -66,6 +66,18 @@ texts! {
             es: format!("Un intento falló, así que estamos enviando despacio para proteger tu servidor. Aceleraremos \
                          en aproximadamente {time}."),
         }
+        found_pace(pace: u32) {
+            en: format!("Your server has answered 429, so we limit requests to {pace} per second. We try a higher speed \
+                         from time to time."),
+            es: format!("Tu servidor respondió 429, así que limitamos las solicitudes a {pace} por segundo. De vez en \
+                         cuando probamos una velocidad mayor."),
+        }
+        needs_rate {
+            en: "We do not go below one request per second by ourselves. If your server allows fewer, limit the rate in \
+                 the webhook's settings.",
+            es: "No bajamos automáticamente de una solicitud por segundo. Si tu servidor admite menos, limita la \
+                 velocidad en la configuración del webhook.",
+        }
         backlog_time(time: &str) {
             en: format!("At this rate, the queued events take {time}."),
             es: format!("A este ritmo, los eventos en cola tardarán {time}."),

@@ -1,5 +1,7 @@
 //! Outages, rates and gentle starts with exact times.
 
+mod rate_limits;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Mutex;
 use std::time::Duration;

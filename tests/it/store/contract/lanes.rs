@@ -3,6 +3,7 @@
 mod append;
 mod batches;
 mod clock_steps;
+mod found_pace;
 mod lane_generations;
 mod leases;
 mod moves;

@@ -272,6 +272,10 @@ impl Generator {
                 Op::StepClock(1_000 * CLOCK_STEPS.choose(&mut self.random).expect("there are steps"))
             }
             0..130 if self.avoids_trouble() => Op::Pass(Duration::from_millis(self.random.random_range(0..500))),
+            // A pace is only found if 429s are close together.
+            0..110 if self.profile == Profile::Throttled => {
+                Op::Pass(Duration::from_millis(self.random.random_range(0..4_000)))
+            }
             0..130 => Op::Pass(self.duration()),
             // Backlogs stay short if events are appended only when there is nothing to commit.
             130..240 if self.avoids_trouble() => self.query_due(Pool::Healthy),
@@ -590,6 +594,8 @@ impl Generator {
     fn commit_of(&mut self, lease: &Lease) -> Commit {
         let (outcome, status) = match self.random.random_range(0..100) {
             _ if self.avoids_trouble() => (Outcome::Delivered, Some(200)),
+            0..30 if self.profile == Profile::Throttled => (Outcome::Failed(FailureReason::Status), Some(429)),
+            35..65 if self.profile == Profile::Throttled => (Outcome::Delivered, Some(200)),
             0..15 => (Outcome::Failed(FailureReason::Timeout), None),
             15..22 => (Outcome::Failed(FailureReason::Auth), None),
             22..35 if self.profile == Profile::Chat => (Outcome::Failed(FailureReason::Status), Some(429)),

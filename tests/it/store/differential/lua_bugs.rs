@@ -43,6 +43,7 @@ const GROUPS: &[(&[Profile], &[Change])] = &[
     (&[Profile::Healthy], HEALTHY_BUGS),
     (&[Profile::ClockSteps], CLOCK_BUGS),
     (&[Profile::Chat], CHAT_BUGS),
+    (&[Profile::Throttled], FOUND_PACE_BUGS),
     (&[Profile::Timeouts], TIMEOUT_BUGS),
     (&[Profile::Borrowing], BORROWING_BUGS),
     (&[Profile::Postponements], POSTPONEMENT_BUGS),
@@ -329,6 +330,17 @@ const CHAT_BUGS: &[Change] = &[
     ("if request.scope == SCOPE_BUSY_CHANNEL then", "if false then"),
     ("math.max(workspace.interval_us, chat.interval_us)", "chat.interval_us"),
     ("call('HDEL', endpoint.key, 'chat_rate')", ""),
+];
+
+/// Bugs that only receivers with many 429s show.
+const FOUND_PACE_BUGS: &[Change] = &[
+    ("if request.is_429 == 1 then", "if false then"),
+    ("and now <= throttling.at_ms + window_ms", ""),
+    ("if health.start_pace == 0 or Health.has_found_pace(health) then", "if health.start_pace == 0 then"),
+    ("or Health.has_found_pace(endpoint.health) then", "then"),
+    ("if is_idle and Health.has_found_pace(health) then", "if false then"),
+    ("Pace.lower_found(endpoint, throttling.halvings)", "Pace.lower_found(endpoint, 0)"),
+    ("throttling.pause_ms + AFTER_PAUSE_MS", "0"),
 ];
 
 /// Bugs that only timeouts of endpoints show.

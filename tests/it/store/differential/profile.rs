@@ -23,6 +23,8 @@ pub enum Profile {
     LongBacklogs,
     /// Endpoints change between JSON and the chat formats, and receivers answer 429.
     Chat,
+    /// Many receivers answer 429, and the error quota is high enough for their pace to be found.
+    Throttled,
     /// Failures, rates and changes of endpoints are rare, so that many claims and commits take the fast path.
     Healthy,
     /// Like `Healthy`, with the journals of an archive.
@@ -45,6 +47,7 @@ impl Profile {
         Self::Borrowing,
         Self::LongBacklogs,
         Self::Chat,
+        Self::Throttled,
         Self::Healthy,
         Self::HealthyArchive,
         Self::Moves,
@@ -64,6 +67,7 @@ impl Profile {
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
             780..790 => Self::Chat,
+            790..800 => Self::Throttled,
             800..810 => Self::Healthy,
             830..850 => Self::Moves,
             850..860 => Self::LongBacklogs,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Follower, Lease, Pool, ReadAhead, Token};
-use crate::attempts::attempt::Outcome;
+use crate::attempts::attempt::{FailureReason, Outcome};
 use crate::attempts::batch::{BatchVerdict, SentBatch};
 use crate::attempts::health::outage::Evidence;
 use crate::attempts::health::{FailureScope, failure_scope_in};
@@ -174,6 +174,16 @@ impl Commit {
     #[doc(hidden)]
     pub fn is_channel_busy(&self) -> bool {
         self.config.format.is_chat() && self.row.status == Some(429)
+    }
+
+    /// If the receiver has answered 429: for how long that pauses the endpoint.
+    #[doc(hidden)]
+    pub fn pause_after_429(&self) -> Option<Duration> {
+        if self.outcome != Outcome::Failed(FailureReason::Status) || self.row.status != Some(429) {
+            return None;
+        }
+        let retry_delay = if let AfterFailure::RetryAfter(delay) = self.next { delay } else { Duration::ZERO };
+        Some(retry_delay.max(self.retry_after.unwrap_or_default()))
     }
 
     /// What a failure says about an outage.

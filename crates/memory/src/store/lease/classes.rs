@@ -82,7 +82,8 @@ impl Recorder<'_, '_> {
         if self.endpoint.health.note_delivery(number(&self.lane.id)) {
             self.endpoint.end_probing(now_ms);
         }
-        self.endpoint.change_pace(now_ms, |pace| pace.record_delivery(now_ms));
+        let throttling = self.endpoint.throttling;
+        self.endpoint.change_pace(now_ms, |pace| throttling.record_delivery(pace, now_ms));
         self.endpoint.end_start_if_empty();
         Effect::default()
     }

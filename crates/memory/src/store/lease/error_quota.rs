@@ -26,11 +26,11 @@ impl Recorder<'_, '_> {
 
     /// Adds the failure to the window. Returns whether the window now holds too many.
     pub(super) fn exceeds_quota(&mut self) -> bool {
-        let Self { endpoint, shared_quota, operation, ended_ms, .. } = self;
+        let Self { endpoint, commit, shared_quota, operation, ended_ms, .. } = self;
         let (now_ms, policy) = (operation.now_ms, operation.policy.quota);
         let window_ms = millis(policy.window);
         endpoint.health.counted_failures += 1;
-        endpoint.change_pace(now_ms, |pace| pace.record_failure(now_ms));
+        endpoint.slow_down(commit.pause_after_429(), now_ms);
         let (quota, owner) = match policy.scope {
             QuotaScope::Workspace => (&mut **shared_quota, endpoint.workspace.as_str()),
             QuotaScope::Endpoint => (&mut endpoint.error_quota, endpoint.id.as_str()),

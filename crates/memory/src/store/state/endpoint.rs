@@ -11,6 +11,7 @@ use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::{DropReason, Notice, NoticeKind, WarningReason};
 use recadero_core::reporting::progress::Reading;
 use recadero_core::routing::route::Route;
+use recadero_core::settings::found_pace::Throttling;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::journal::Record;
@@ -61,6 +62,7 @@ pub struct EndpointState {
     pub last_drop_notices: BTreeMap<DropReason, u64>,
     pub backlog_warnings: BacklogWarnings,
     pub readings: Option<[Reading; 2]>,
+    pub throttling: Throttling,
     pub attempts_log: AttemptsLog,
     /// The last events that were dropped, oldest first.
     pub drops: VecDeque<PastDrop>,
@@ -95,6 +97,7 @@ impl EndpointState {
             last_drop_notices: BTreeMap::new(),
             backlog_warnings: BacklogWarnings::default(),
             readings: None,
+            throttling: Throttling::default(),
             attempts_log: AttemptsLog::default(),
             drops: VecDeque::new(),
             replay: None,

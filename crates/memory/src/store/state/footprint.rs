@@ -38,7 +38,7 @@ impl EndpointState {
             events: self.backlog_events,
             longest_lane: self.lanes.values().map(events_of).max().unwrap_or(0),
             in_failing_lanes: self.lanes.values().filter(|lane| lane.pool == Pool::Suspect).map(events_of).sum(),
-            interval_us: self.health.pace.interval_us,
+            interval_us: self.health.pace.demanded_interval_us(),
             deliveries: self.attempts_log.last_deliveries(),
         };
         backlog.is_behind()

@@ -1,8 +1,10 @@
 //! Applies the rules of [`attempts::health`](recadero_core::attempts::health) to the lanes of an endpoint.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use recadero_core::attempts::health::{LaneNumber, Probe, Turn, recovery_ms, resume_ms};
+use recadero_core::clock::millis;
 use recadero_core::ids::LaneId;
 use recadero_core::reporting::audit::{ActorKind, AuditAction, AuditEntry};
 use recadero_core::reporting::notice::{DisableReason, EnableReason, NoticeKind};
@@ -55,6 +57,12 @@ impl EndpointState {
         if !pace.is_limited() || !makes_attempt || is_repeated {
             return Admission::Admitted;
         }
+        if self.health.probe.is_none() && pace.is_idle(now_ms) {
+            pace.forget_found();
+            if !pace.is_limited() {
+                return Admission::Admitted;
+            }
+        }
         let in_flight = self.lanes.values().filter(|lane| lane.is_leased(now_ms)).count();
         if pace.in_flight_max().is_some_and(|max| in_flight >= max as usize) {
             let at_ms = now_ms + pace.token_interval_us().div_ceil(1_000);
@@ -75,16 +83,28 @@ impl EndpointState {
         Admission::Admitted
     }
 
-    /// A gentle start ends when no event waits.
+    /// A gentle start ends when no event waits. A found pace does not.
     pub fn end_start_if_empty(&mut self) {
         if self.backlog_events == 0 {
-            self.health.pace.start = None;
+            self.health.pace.start = self.health.pace.found();
         }
     }
 
-    /// Changes the pace of a gentle start. Lanes that wait for a token of the previous pace give it back and ask again.
+    /// Applies a failure that counts to the pace. `pause_after_429` is set if it was a 429.
+    pub fn slow_down(&mut self, pause_after_429: Option<Duration>, now_ms: u64) {
+        if let Some(pause) = pause_after_429 {
+            let previous = self.throttling;
+            let mut next = previous;
+            self.change_pace(now_ms, |pace| next = previous.record_429(pace, millis(pause), now_ms));
+            self.throttling = next;
+        } else if self.health.pace.found().is_none() {
+            self.change_pace(now_ms, |pace| pace.record_failure(now_ms));
+        }
+    }
+
+    /// Changes a gentle start or a found pace. Lanes that wait for a token of the previous pace give it back and ask again.
     /// The measured progress belongs to that pace too.
-    pub fn change_pace(&mut self, now_ms: u64, change: impl Fn(&mut Pace)) {
+    pub fn change_pace(&mut self, now_ms: u64, mut change: impl FnMut(&mut Pace)) {
         let previous = self.health.pace;
         change(&mut self.health.pace);
         if self.health.pace.token_interval_us() == previous.token_interval_us() {
@@ -188,7 +208,7 @@ impl EndpointState {
         Some(due_ms.max(probe.not_before_ms)).filter(|at_ms| *at_ms > 0)
     }
 
-    /// Whether events wait because of the endpoint's rate or a gentle start.
+    /// Whether events wait because of the endpoint's rate, a gentle start or a found pace.
     pub fn is_paced(&self, now_ms: u64) -> bool {
         let may_send = self.may_send() && self.health.probe.is_none();
         may_send && self.backlog_events > 0 && self.health.pace.delays_events(now_ms)
@@ -275,21 +295,26 @@ impl EndpointState {
     /// Applies a configuration. `default_rate` is that of the workspace.
     pub fn configure(&mut self, config: &Config, default_rate: Option<Rate>, operation: &mut Operation<'_>) {
         let has_changed = self.config.recover != config.recover;
+        let has_new_url = self.config.url != config.url;
         self.config = Arc::new(config.clone());
         self.set_rate(config.rate_under(default_rate), operation);
+        if has_new_url {
+            self.change_pace(operation.now_ms, Pace::forget_found);
+        }
         if has_changed && self.disabled.is_some() {
             self.schedule_recovery(operation);
             self.choose_prober(operation);
         }
     }
 
-    /// Applies a configured rate. Lanes that wait for a token of the previous rate ask again.
+    /// Applies a configured rate. Another one ends a found pace. Lanes that wait for a token of the previous rate ask again.
     pub fn set_rate(&mut self, rate: Option<Rate>, operation: &mut Operation<'_>) {
         let previous = self.health.pace;
         self.health.pace.set_rate(rate);
         if (previous.interval_us, previous.burst) == (self.health.pace.interval_us, self.health.pace.burst) {
             self.health.pace = previous;
         } else {
+            self.health.pace.forget_found();
             self.release_lanes(operation, |lane| lane.has_token);
         }
     }

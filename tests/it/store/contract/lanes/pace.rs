@@ -202,7 +202,7 @@ async fn enabled_fixture(open: &Open, lanes: u16, events: usize, rate: Option<Ra
 }
 
 /// Delivers events as soon as their lanes are due. Returns the number of attempts in each second.
-async fn attempts_per_second(fixture: &StoreFixture, seconds: u64) -> Vec<usize> {
+pub async fn attempts_per_second(fixture: &StoreFixture, seconds: u64) -> Vec<usize> {
     let step = 5 * MS;
     let mut attempts = Vec::new();
     for _ in 0..seconds {

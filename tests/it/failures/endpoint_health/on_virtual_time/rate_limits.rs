@@ -1,0 +1,165 @@
+//! Receivers that answer 429, with the default delays and quota.
+
+use std::sync::Mutex;
+use std::time::Duration;
+
+use recadero::store::QueryStore;
+use recadero_core::settings::policy::Policy;
+
+use super::{DELIVERY_TIME, MINUTE, SECOND, Target, assert_complete_and_in_order};
+use crate::faults::sized;
+use crate::in_process_service::{InProcessService, ReceivedRequest, Reply, advance};
+
+/// How a receiver counts requests.
+#[derive(Clone, Copy, Debug)]
+enum Limiter {
+    FixedWindow,
+    TokenBucket,
+}
+
+/// A receiver that accepts so many requests in a period.
+#[derive(Clone, Copy, Debug)]
+struct Limit {
+    requests: u32,
+    period: Duration,
+    limiter: Limiter,
+    has_retry_after: bool,
+}
+
+impl Limit {
+    fn receiver(self) -> impl Fn(&ReceivedRequest) -> Reply + Send + Sync + 'static {
+        // The requests that are left, and the time of the last one.
+        let state = Mutex::new((f64::from(self.requests), Duration::ZERO));
+        move |request| {
+            let (left, last) = &mut *state.lock().unwrap();
+            let full = f64::from(self.requests);
+            let periods = request.at.div_duration_f64(self.period);
+            let last_periods = last.div_duration_f64(self.period);
+            *last = request.at;
+            let wait_periods = match self.limiter {
+                Limiter::FixedWindow => {
+                    if periods.floor() > last_periods.floor() {
+                        *left = full;
+                    }
+                    1.0 - periods.fract()
+                }
+                Limiter::TokenBucket => {
+                    *left = full.min(*left + (periods - last_periods) * full);
+                    1.0 / full
+                }
+            };
+            if *left >= 1.0 {
+                *left -= 1.0;
+                Reply::Status(200, DELIVERY_TIME)
+            } else if self.has_retry_after {
+                let seconds = (self.period.as_secs_f64() * wait_periods).ceil();
+                Reply::RetryAfter(Duration::from_secs_f64(seconds), DELIVERY_TIME)
+            } else {
+                Reply::Status(429, DELIVERY_TIME)
+            }
+        }
+    }
+}
+
+/// Waits until no event does. The endpoint must stay enabled, and drop nothing. Returns the most failures in its quota.
+async fn drain(service: &InProcessService, target: &Target) -> u32 {
+    let mut failures_max = 0;
+    loop {
+        advance(10 * SECOND).await;
+        let (failures, dropped, waiting) = service.consequences(target).await;
+        assert_eq!(dropped, 0);
+        failures_max = failures_max.max(failures);
+        if waiting == 0 {
+            return failures_max;
+        }
+    }
+}
+
+/// Sends an import to each kind of receiver with this limit.
+async fn assert_pace_is_found(requests: u32, period: Duration) {
+    let events = sized(3_300, 20_000);
+    for limiter in [Limiter::FixedWindow, Limiter::TokenBucket] {
+        for (has_retry_after, lanes) in [(false, 1), (false, 16), (true, 1), (true, 16)] {
+            let limit = Limit { requests, period, limiter, has_retry_after };
+            let service = InProcessService::new(Policy::default(), limit.receiver());
+            let target = service.create_target("a", lanes).await;
+            service.publish_events(&target, events).await;
+            let failures = drain(&service, &target).await;
+            let received = service.requests("a");
+            assert_complete_and_in_order(&received, events);
+            let allowed = received.last().unwrap().at.div_duration_f64(period) * f64::from(requests);
+            let share = events as f64 / allowed;
+            println!("{limit:?}, {lanes} lanes: {share:.2} of the limit, at most {failures} failures in the quota");
+            assert!(share >= 0.4);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_that_allows_10_per_second_gets_an_import_and_stays_enabled() {
+    assert_pace_is_found(10, SECOND).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_that_allows_2_per_second_gets_an_import_and_stays_enabled() {
+    assert_pace_is_found(2, SECOND).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_that_allows_100_per_minute_gets_an_import_and_stays_enabled() {
+    assert_pace_is_found(100, MINUTE).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn repeated_bursts_of_15_do_not_disable_a_receiver_that_allows_10_per_second() {
+    const BURSTS: u64 = 80;
+    for (pause, lanes) in [(20 * SECOND, 1), (20 * SECOND, 16), (45 * SECOND, 1), (45 * SECOND, 16)] {
+        let limit = Limit { requests: 10, period: SECOND, limiter: Limiter::FixedWindow, has_retry_after: false };
+        let service = InProcessService::new(Policy::default(), limit.receiver());
+        let target = service.create_target("a", lanes).await;
+        let mut failures_max = 0;
+        for burst in 0..BURSTS {
+            for number in 15 * burst..15 * (burst + 1) {
+                service.publish(&target.workspace, &format!("e{number}"), number % super::CONTACTS).await;
+            }
+            advance(pause).await;
+            failures_max = failures_max.max(service.consequences(&target).await.0);
+        }
+        drain(&service, &target).await;
+        println!("every {pause:?}, {lanes} lanes: at most {failures_max} failures in the quota");
+        assert!(failures_max <= 15, "the owner is not even warned");
+        assert_complete_and_in_order(&service.requests("a"), 15 * BURSTS);
+    }
+}
+
+/// The requests in half an hour to a receiver that takes 100 ms, and fails one request in 100 seconds with this status. It also
+/// fails all requests at first, for this long.
+async fn requests_with_rare_failures(status: u16, at_first: Duration) -> usize {
+    let next = Mutex::new(100 * SECOND);
+    let service = InProcessService::new(Policy::default(), move |request| {
+        let mut next = next.lock().unwrap();
+        let is_due = request.at >= *next;
+        if is_due {
+            *next += 100 * SECOND;
+        }
+        Reply::Status(if is_due || request.at < at_first { status } else { 200 }, SECOND / 10)
+    });
+    let target = service.create_target("a", 1).await;
+    service.publish_events(&target, 14_000).await;
+    advance(30 * MINUTE).await;
+    let endpoint = service.store.endpoint(&target.workspace, &target.endpoint).await.unwrap().unwrap();
+    assert!(endpoint.disabled.is_none() && endpoint.backlog_events > 0);
+    service.requests("a").len()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_with_one_429_in_100_seconds_is_not_slowed_down() {
+    // A 503 has the same pause, and sets no pace.
+    let unpaced = requests_with_rare_failures(503, Duration::ZERO).await;
+    assert_eq!(requests_with_rare_failures(429, Duration::ZERO).await, unpaced);
+
+    let unpaced = requests_with_rare_failures(503, 40 * SECOND).await;
+    let paced = requests_with_rare_failures(429, 40 * SECOND).await;
+    println!("after two 429s in a row: {paced} requests, and {unpaced} without a pace");
+    assert!(paced * 100 >= unpaced * 95);
+}
