@@ -1,6 +1,7 @@
 //! The settings of an endpoint: how they are checked, changed and shown.
 
 mod batches;
+mod behind;
 mod chat;
 mod client_certificates;
 mod conditions;

@@ -366,9 +366,9 @@ impl Service {
         self.make_attempt(lane(endpoint, index), Outcome::Failed(FailureReason::Status), next, 12, 422).await;
     }
 
-    /// Lets the receiver answer 429 for the head of an endpoint's first lane.
-    pub async fn throttle(&self, endpoint: &str, next: AfterFailure) {
-        self.make_attempt(lane(endpoint, 0), Outcome::Failed(FailureReason::Status), next, 12, 429).await;
+    /// Lets the receiver answer the head of the first lane with a status that fails.
+    pub async fn answer_with(&self, endpoint: &str, status: u16, next: AfterFailure) {
+        self.make_attempt(lane(endpoint, 0), Outcome::Failed(FailureReason::Status), next, 12, status).await;
     }
 
     /// Delivers the head of an endpoint's first lane in this time.

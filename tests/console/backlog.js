@@ -76,7 +76,7 @@ module.exports = (shared) => describe("backlog", { concurrency: 2 }, () => {
                 await page.getByText(words.grows).waitFor();
                 await user.checkPage(`backlog-grows-${language}`);
                 await page.getByRole("link", { name: words.link }).click();
-                await page.locator("#batch").waitFor();
+                await page.locator("#batches").waitFor();
             } finally {
                 isPublishing = false;
                 await publisher;

@@ -44,6 +44,7 @@ module.exports = (shared) => describe("batches", { concurrency: false }, () => {
         await page.getByText("Each request to your server").waitFor();
         await user.checkPage("batches-suggestion");
         await page.getByRole("link", { name: "Speed up deliveries" }).click();
+        await page.getByRole("link", { name: "Set up batches" }).click();
         await page.getByLabel("Send several events in one request").check();
         await page.getByLabel("Maximum events per request").fill("120");
         await user.checkPage("batches-form");

@@ -589,6 +589,18 @@ const PATCHES: &[Patch] = &[
         wrong: "self.is_filling",
     },
     Patch {
+        bug: Bug::WarnsOfDelayEarly,
+        file: "crates/core/src/reporting/delay_warnings.rs",
+        correct: "self.behind_ms >= LONG_DELAY_MS",
+        wrong: "self.behind_ms + DELAY_PERIOD_MS >= LONG_DELAY_MS",
+    },
+    Patch {
+        bug: Bug::WarnsOfDelayAgain,
+        file: "crates/core/src/reporting/delay_warnings.rs",
+        correct: "self.warned_ms + DROP_WARNING_INTERVAL_MS <= now_ms",
+        wrong: "true",
+    },
+    Patch {
         bug: Bug::LosesInSilence,
         file: "crates/memory/src/store/state/loss.rs",
         correct: "loss.is_told || operation.is_eviction",

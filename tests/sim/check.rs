@@ -18,6 +18,7 @@ mod at_end;
 mod attempts;
 mod batches;
 mod blame;
+mod delays;
 mod egress;
 mod handover;
 mod health;

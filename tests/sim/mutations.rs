@@ -70,6 +70,7 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             (20_010, publish(1)),
             (24_000, Action::StoreOutage { for_ms: 20_000 }),
         ],
+        Bug::WarnsOfDelayEarly | Bug::WarnsOfDelayAgain => return Some(crate::regressions::long_delay()),
         Bug::SlowsAtLowestPace => return Some(crate::regressions::enabled_too_early()),
         Bug::PacesAtFirst429 | Bug::FindsNoPace | Bug::AnyFailureHalvesPace => {
             return Some(crate::regressions::throttled_then_failing());
@@ -196,6 +197,8 @@ bugs! {
     warns_of_each_drop WarnsOfEachDrop 3,
     loses_in_silence LosesInSilence 3,
     warns_of_filling_again WarnsOfFillingAgain 3,
+    warns_of_delay_early WarnsOfDelayEarly 0,
+    warns_of_delay_again WarnsOfDelayAgain 0,
     conditions_ignored ConditionsIgnored 31,
     erasure_leaves_waiting ErasureLeavesWaiting 16,
     evicts_before_history EvictsBeforeHistory 23,

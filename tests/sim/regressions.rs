@@ -5,11 +5,12 @@
 
 use recadero_core::attempts::egress::{Cause, Fault, Stage};
 
-use crate::assert_no_violation;
 use crate::network::Ways;
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
 use crate::scenario::{Action, Profile, Role, Scenario};
+use crate::trace::{Rate, TraceEvent};
+use crate::{assert_no_violation, run};
 
 /// One endpoint, one process and no actions.
 pub fn empty_scenario() -> Scenario {
@@ -196,4 +197,28 @@ pub fn expiring_log() -> Scenario {
 #[test]
 fn payloads_expire_with_their_rows() {
     assert_no_violation(&expiring_log());
+}
+
+/// A rate keeps an endpoint behind for 85 minutes. It is disabled for ten of them, and its process crashes once.
+pub fn long_delay() -> Scenario {
+    let minutes = |count: u64| count * 60_000;
+    let actions = vec![
+        (0, Action::ChangeRate { endpoint: 0, rate: Some(Rate { events: 1, per_seconds: 60, burst: 1 }) }),
+        (1_000, Action::PublishMany { workspace: 0, events: 150, contacts: 8, bytes: 0 }),
+        (minutes(20), Action::Disable { endpoint: 0 }),
+        (minutes(30), Action::Enable { endpoint: 0, discard: false }),
+        (minutes(50), Action::Crash { slot: 0, steps: 0, down_ms: 5_000 }),
+        (minutes(85), Action::ChangeRate { endpoint: 0, rate: None }),
+    ];
+    Scenario { actions, partitions: 1, ..empty_scenario() }
+}
+
+#[test]
+fn a_long_delay_causes_one_warning_after_an_hour_of_sending() {
+    let (trace, violations) = run(&long_delay());
+    assert_eq!(violations, []);
+    let is_warning =
+        |event: &TraceEvent| matches!(event, TraceEvent::NoticeSent { id, .. } if id.starts_with("delayed-"));
+    let minutes: Vec<_> = trace.iter().filter(|entry| is_warning(&entry.event)).map(|it| it.at_ms / 60_000).collect();
+    assert!(matches!(minutes[..], [71..=74]), "{minutes:?}");
 }

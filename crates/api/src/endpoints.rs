@@ -32,6 +32,7 @@ mod export;
 pub mod forecast;
 pub mod health;
 pub mod import;
+pub mod lag;
 #[doc(hidden)]
 pub mod lost;
 pub mod matching;
@@ -139,6 +140,7 @@ pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Resul
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let lost = service.lost(&at.workspace, &endpoint).await?;
     let forecast = service.forecast(&at.workspace, &endpoint).await?;
+    let lag = service.lag(&at.workspace, &endpoint, forecast).await;
     let discard = service.discard(&at.workspace, &endpoint).await?;
     let mut view = EndpointView::tagged(endpoint, &service);
     view.body.lost = lost.map(|lost| lost::LostView::new(lost, service.can_exclude_discarded()));
@@ -147,6 +149,9 @@ pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Resul
     }
     if let Some(forecast) = forecast {
         view.body.health.add_forecast(forecast);
+    }
+    if let Some(lag) = lag {
+        view.body.health.add_remedies(lag);
     }
     Ok(view)
 }

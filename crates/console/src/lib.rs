@@ -65,6 +65,7 @@ pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
         .merge(events::replay_progress::routes())
         .merge(webhooks::actions::routes())
         .merge(webhooks::enable::routes())
+        .merge(webhooks::speed_up::routes())
         .merge(webhooks::test_event::routes())
         .merge(platform::workspaces::routes())
         .merge(workspace::notices::routes())

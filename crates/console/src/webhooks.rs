@@ -15,6 +15,7 @@ pub(crate) mod missing;
 pub(crate) mod questions;
 pub(crate) mod quick_test;
 pub(crate) mod quota;
+pub(crate) mod speed_up;
 pub(crate) mod state;
 pub(crate) mod story;
 pub(crate) mod test_event;

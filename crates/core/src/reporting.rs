@@ -9,9 +9,10 @@
 //! - `behind`: when the endpoint is next to lose events to memory pressure, at most daily. The store can fill up too
 //!   fast for it.
 //!
-//! Further warnings share these reasons, and differ in the prefix of their id. They are sent for disabled endpoints
-//! too:
+//! Further warnings share these reasons, and differ in the prefix of their id. All but the first are sent for disabled
+//! endpoints too:
 //!
+//! - `delayed-` (`behind`): after an hour of sending while behind, if catching up takes more than another hour, at most daily.
 //! - `filling-` (`behind`): at half of a backlog limit, without borrowed memory. It is repeated only after the backlog
 //!   has been below a quarter of both limits. Backlogs are checked every few seconds, so a burst can reach the limit
 //!   first.
@@ -22,9 +23,13 @@
 pub mod audit;
 #[doc(hidden)]
 pub mod backlog_warnings;
+#[doc(hidden)]
+pub mod delay_warnings;
 pub mod drop_warnings;
 #[doc(hidden)]
 pub mod loss;
 pub mod notice;
 #[doc(hidden)]
 pub mod progress;
+#[doc(hidden)]
+pub mod remedies;

@@ -176,6 +176,12 @@ pub enum Bug {
     /// The owner is warned of a half-full backlog at every visit of maintenance.
     #[doc(hidden)]
     WarnsOfFillingAgain,
+    /// The owner is warned of a delay before an hour of sending has passed.
+    #[doc(hidden)]
+    WarnsOfDelayEarly,
+    /// The owner is warned of a delay more often than once a day.
+    #[doc(hidden)]
+    WarnsOfDelayAgain,
     /// Events are sent although they do not fulfil the endpoint's condition.
     ConditionsIgnored,
     /// Waiting events are sent although the data of their contact was erased.

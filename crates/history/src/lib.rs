@@ -43,6 +43,7 @@ mod records;
 mod replay;
 mod search;
 mod sequence;
+mod speed;
 mod stored;
 
 pub use self::answer::{Answer, Cause, Error, Limit, Missing};
@@ -55,3 +56,4 @@ pub use self::lost::Lost;
 pub use self::reader::{Parts, Reader};
 pub use self::records::Records;
 pub use self::replay::{FurtherBack, ReplayPlan, count_among};
+pub use self::speed::read_speed;

@@ -4,6 +4,7 @@
 //! therefore describes the current situation. Its `Message-ID` and `Date` are those of the notice, so a repeated e-mail
 //! can be recognised.
 
+mod catching_up;
 mod email_body;
 mod facts;
 

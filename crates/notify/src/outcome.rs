@@ -49,7 +49,7 @@ pub struct Outcome<'a> {
     /// Why an endpoint was disabled (`quota`, `manual`, `gone` or `exhausted`) or enabled (`manual` or `recovered`), what its
     /// owner is warned of, or why events were dropped.
     reason: &'a str,
-    /// The number of dropped events or, for a warning, of failed attempts.
+    /// The number of dropped events. For the warning `quota`, that of failed attempts; for `behind`, that of waiting events.
     #[schema(nullable = false)]
     #[serde(skip_serializing_if = "Option::is_none")]
     count: Option<u64>,

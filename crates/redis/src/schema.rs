@@ -324,6 +324,19 @@ record! {
 }
 
 record! {
+    /// The fields of `DelayWatch`, in the field `delay_watch` of the hash of an endpoint that is late or was warned of it.
+    pub(super) struct DelayWatchRecord as "delay_watch" {
+        looked_ms: u64,
+        waiting: u64,
+        behind_ms: u64,
+        period_ms: u64,
+        grown: u64,
+        shrunk: u64,
+        warned_ms: u64,
+    }
+}
+
+record! {
     /// An old row about a delivery. The id of its event follows. See `RowText` for the fields.
     pub(super) struct SummaryRecord as "summary" {
         /// The sum of the constants `SUMMARY_…` that apply.
@@ -480,7 +493,7 @@ const fn stored<R: Record>() -> Definition {
     (R::NAME, R::FIELDS, R::stored_lua)
 }
 
-const RECORDS: [Definition; 24] = [
+const RECORDS: [Definition; 25] = [
     stored::<EndpointRecord>(),
     stored::<LaneRecord>(),
     stored::<HealthRecord>(),
@@ -488,6 +501,7 @@ const RECORDS: [Definition; 24] = [
     stored::<LossRecord>(),
     stored::<ReadingsRecord>(),
     stored::<ThrottlingRecord>(),
+    stored::<DelayWatchRecord>(),
     stored::<BatchSizeRecord>(),
     plain::<PolicyRecord>(),
     plain::<AttemptRecord>(),

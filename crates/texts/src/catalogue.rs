@@ -23,6 +23,7 @@ use crate::console::problems::Problems;
 use crate::console::receiver::{Auth, Certificate, Signing};
 use crate::console::remarks;
 use crate::console::setup::{AfterLastAttempt, Exclusions, Help, Setup};
+use crate::console::speed_up::SpeedUp;
 use crate::console::webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
 use crate::console::workspace_events::WorkspaceEvents;
 use crate::explanation::sentences::Explanations;
@@ -64,6 +65,7 @@ texts! {
         secret: Secret,
         queue: Queue,
         delay: Delay,
+        speed_up: SpeedUp,
         rate: Rate,
         batches: Batches,
         chat: Chat,

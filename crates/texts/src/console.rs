@@ -19,5 +19,6 @@ pub mod problems;
 pub mod receiver;
 pub mod remarks;
 pub mod setup;
+pub mod speed_up;
 pub mod webhook;
 pub mod workspace_events;

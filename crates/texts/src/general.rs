@@ -74,6 +74,12 @@ replace! {
              se envían a la vez y los de cada sujeto siguen en orden. Hasta {lanes_max}."
         ),
     }
+    speed_up.order {
+        en: "The events about each subject, such as a user, stay in order. Those about different subjects can overtake each \
+             other.",
+        es: "Los eventos de cada sujeto, como un usuario, siguen en orden. Los de sujetos distintos pueden adelantarse entre \
+             sí.",
+    }
     endpoint_form.subject {
         en: |prefix| if prefix.is_empty() { "Other" } else { prefix }.to_owned(),
         es: |prefix| if prefix.is_empty() { "Otros" } else { prefix }.to_owned(),

@@ -25,6 +25,7 @@ texts! {
                 Occasion::Dropping => { en: "Webhook missing events", es: "Webhook con eventos descartados" }
                 Occasion::Expiring => { en: "Dropped events expire soon", es: "Los eventos descartados caducan pronto" }
                 Occasion::Behind => { en: "Webhook falling behind", es: "Webhook con retraso" }
+                Occasion::Delayed => { en: "Webhook is behind", es: "Webhook atrasado" }
                 Occasion::Filling => { en: "Webhook queue filling up", es: "La cola del webhook se está llenando" }
                 Occasion::Evicted => { en: "Webhook missing events", es: "Webhook con eventos eliminados" }
             }
@@ -90,6 +91,10 @@ texts! {
                     es: "Este webhook de {workspace} recibe más eventos de los que admiten su ritmo máximo o tu \
                          servidor, y nos estamos quedando sin espacio para los que esperan. Si sigue así, eliminaremos \
                          los más antiguos.",
+                }
+                Occasion::Delayed => {
+                    en: "This webhook in {workspace} has been behind for over an hour, and is not about to catch up.",
+                    es: "Este webhook de {workspace} lleva más de una hora atrasado y tardará en ponerse al día.",
                 }
                 Occasion::Filling => {
                     en: "On {at}, the events that wait for this webhook in {workspace} took up at least half of the \
@@ -204,15 +209,10 @@ texts! {
             en: "We disabled this webhook in {workspace} on {at}, because its chat channel was not found.",
             es: "Deshabilitamos este webhook de {workspace} el {at}, porque no se encontró su canal de chat.",
         }
-        channel_behind {
-            en: "Chat services limit how fast we can post. Select fewer events, or add conditions.",
-            es: "Los servicios de chat limitan el ritmo de los mensajes. Selecciona menos eventos o añade condiciones.",
-        }
-        catch_up {
-            en: "Help the webhook catch up: raise its rate limit if it has one, send its events in batches, make your \
-                 server answer faster, or select fewer events.",
-            es: "Ayuda al webhook a ponerse al día: sube su ritmo máximo si lo tiene, envía los eventos en lotes, haz \
-                 que tu servidor responda más rápido o selecciona menos eventos.",
+        /// Follows the first paragraph of a warning about a delay, if its length is known.
+        late {
+            en: "New events arrive about {delay} late.",
+            es: "Los eventos nuevos llegan con un retraso aproximado de {delay}.",
         }
         our_outage {
             en: "An outage on our side has kept us from sending events.",
@@ -227,11 +227,6 @@ texts! {
                  automatically.",
             es: "El webhook se acaba de habilitar. Al principio enviamos despacio para proteger tu servidor y después \
                  aceleramos automáticamente.",
-        }
-        found_pace {
-            en: "Your server has answered 429, so we send more slowly. Raise its rate limit, or choose fewer events.",
-            es: "Tu servidor respondió 429, así que enviamos más despacio. Aumenta su límite de solicitudes o elige \
-                 menos eventos.",
         }
         /// Follows the advice on the repair.
         test_and_enable {

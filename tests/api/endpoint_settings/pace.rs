@@ -211,11 +211,11 @@ async fn throttled(kind: StoreKind, policy: Policy) -> (Service, String) {
         service.append(&path, &format!("old-{number}")).await;
     }
     service.pass(Duration::from_secs(60));
-    service.throttle(&path, RETRY).await;
+    service.answer_with(&path, 429, RETRY).await;
     let health = service.get(&path).await.body["health"].take();
     assert_eq!(health["detail"], "waiting for the endpoint to recover");
     service.pass(Duration::from_secs(30));
-    service.throttle(&path, RETRY).await;
+    service.answer_with(&path, 429, RETRY).await;
     (service, path)
 }
 
@@ -230,7 +230,7 @@ async fn a_receiver_that_answers_429_is_shown_as_paced_with_a_forecast(kind: Sto
     assert!(page.contains("we limit requests to 2 per second") && page.contains("queued events take 50"), "{page}");
 
     service.pass(Duration::from_secs(1));
-    service.throttle(&path, AfterFailure::Drop).await;
+    service.answer_with(&path, 429, AfterFailure::Drop).await;
     let health = deliver(&service, &path, 12, 10).await;
     assert_eq!((&health["state"], &health["overloaded"]), (&json!("paced"), &json!(false)), "{health}");
     assert_eq!(health["forecast"], json!({"delay_seconds": 86, "catch_up_seconds": 86}));
@@ -251,7 +251,7 @@ async fn a_rate_is_advised_if_no_pace_is_found(kind: StoreKind) {
     for state in ["failing", "stopped"] {
         if state == "stopped" {
             service.pass(Duration::from_secs(30));
-            service.throttle(&path, RETRY).await;
+            service.answer_with(&path, 429, RETRY).await;
         }
         let health = service.get(&path).await.body["health"].take();
         assert_eq!(health["state"], state);

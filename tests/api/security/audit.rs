@@ -124,6 +124,7 @@ async fn prepare(service: &Service, operation: &Operation) -> Prepared {
             "erase" => vec![("contact_id", text("42")), ("confirmed", text("1"))],
             "test" => vec![("event_type", text("message.sent"))],
             "accept" => vec![("status", text("204"))],
+            "speed-up" => vec![("lanes", text("4"))],
             "replay" => vec![("confirmed", text("1")), ("state", text("dropped"))],
             _ => vec![("version", version)],
         },

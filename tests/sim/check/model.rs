@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::attempts::Recorded;
+use super::delays::DelayModel;
 use super::memory::MemoryModel;
 use super::quota::QuotaModel;
 use super::state::{Delivery, DeliveryState, EndedAttempt, Endpoint, Event, Lease, Pause, Poison, ProcessFaults};
@@ -31,6 +32,7 @@ pub struct Model {
     pub outages: Vec<Pause>,
     pub quota: QuotaModel,
     pub memory: MemoryModel,
+    pub delays: DelayModel,
     /// Notices by id, and how often each was sent.
     pub notices: BTreeMap<String, (TraceEvent, u32)>,
     /// Whether there was a fault after which notices and rejected messages may be sent twice.
@@ -58,6 +60,7 @@ impl Model {
             outages: Vec::new(),
             quota: QuotaModel::new(settings.quota),
             memory: MemoryModel::default(),
+            delays: DelayModel::default(),
             settings,
             notices: BTreeMap::new(),
             may_repeat: false,
@@ -81,6 +84,7 @@ impl Model {
     }
 
     pub fn apply(&mut self, entry: &Entry) {
+        self.pass_enabled_time(entry.at_ms.saturating_sub(self.now_ms));
         (self.at, self.now_ms) = (self.entry_count, entry.at_ms);
         self.entry_count += 1;
         let at = self.at;
@@ -283,7 +287,10 @@ impl Model {
                 *skew = (skew.0 + by_ms, entry.at_ms);
             }
 
-            TraceEvent::NoticeSent { id, .. } => {
+            TraceEvent::NoticeSent { id, endpoint, .. } => {
+                if !self.notices.contains_key(id) {
+                    self.check_delay_warning(id, endpoint);
+                }
                 self.notices.entry(id.clone()).or_insert((entry.event.clone(), 0)).1 += 1;
             }
 

@@ -129,6 +129,7 @@ pub const OPERATIONS: &[Operation] = &[
     of("POST", "/console/workspaces/{workspace}/endpoints/match", MATCH, None),
     of("POST", EDIT_FORM, WRITE, Some(EndpointChanged)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/accept", WRITE, Some(EndpointChanged)),
+    of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/speed-up", WRITE, Some(EndpointChanged)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/delete", WRITE, Some(EndpointDeleted)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/enable", WRITE, Some(EndpointEnabled)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/disable", WRITE, Some(EndpointDisabled)),

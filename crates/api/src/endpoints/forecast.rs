@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::clock::rounded_up;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 use recadero_texts::Locale;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::health::{Health, HealthState, rounded_up};
+use super::health::{Health, HealthState};
 use crate::{Problem, Service};
 
 /// The number of rows of the attempts log from which the receiver's time for an event is taken.
@@ -22,8 +23,6 @@ pub struct Forecast {
     pub delay: Duration,
     /// The time until the backlog is gone. `None` if it does not shrink.
     pub catch_up: Option<Duration>,
-    /// Whether the endpoint has batches already.
-    pub has_batches: bool,
     /// Whether a limit is dropping the oldest events.
     pub is_full: bool,
 }
@@ -53,7 +52,6 @@ impl Service {
         Ok(progress.outlook(request_ms * 1_000 / per_request).map(|outlook| Forecast {
             delay: rounded(outlook.delay_ms),
             catch_up: outlook.catch_up_ms.map(rounded),
-            has_batches: endpoint.config.batch.is_some(),
             is_full: progress.is_full,
         }))
     }
@@ -64,8 +62,7 @@ impl Forecast {
     pub(super) fn detail(&self) -> String {
         let end = match self.catch_up {
             Some(time) => format!("will be gone in about {}", Locale::En.duration(time)),
-            None if self.has_batches => "will never be gone; use larger batches or a faster receiver".to_owned(),
-            None => "will never be gone; use batches".to_owned(),
+            None => "will never be gone".to_owned(),
         };
         let full = if self.is_full { "a backlog limit is dropping the oldest events; " } else { "" };
         let delay = Locale::En.duration(self.delay);
@@ -82,7 +79,7 @@ impl Forecast {
 pub struct ForecastView {
     /// How late a new event arrives, in seconds.
     delay_seconds: u64,
-    /// The time until the backlog is gone, in seconds. Null if it never will be: use batches then.
+    /// The time until the backlog is gone, in seconds. Null if it never will be; `remedies` then says what helps.
     catch_up_seconds: Option<u64>,
 }
 

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::rfc3339;
+use recadero_core::clock::{rfc3339, rounded_up};
 use recadero_core::reporting::notice::DisableReason;
+use recadero_core::reporting::remedies::Remedy;
 use recadero_core::settings::pace::GentleStart;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::scans::Discard;
@@ -13,6 +14,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::forecast::{Forecast, ForecastView};
+use super::lag::Lag;
 use crate::Service;
 
 /// More events than the rate allows are only reported if the oldest one has waited for this long. Any burst looks the
@@ -158,16 +160,6 @@ fn events_per_request(endpoint: &Endpoint) -> u64 {
     full.map_or(limits.max_events, |batch| batch.events.min(limits.max_events)).max(1).into()
 }
 
-/// A time of so many seconds, in whole minutes from two minutes on, and in whole hours from two hours on.
-pub(super) fn rounded_up(seconds: u64) -> Duration {
-    let unit = match seconds {
-        ..120 => 1,
-        120..7_200 => 60,
-        _ => 3_600,
-    };
-    Duration::from_secs(seconds.div_ceil(unit) * unit)
-}
-
 /// What delays the events of an endpoint, if anything does.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Health)]
@@ -195,6 +187,17 @@ pub struct HealthView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     forecast: Option<ForecastView>,
+    /// What would deliver the backlog sooner, the best first. It is only returned when one endpoint is retrieved that has had
+    /// a backlog for ten seconds, and is not failing. Later releases may add values.
+    ///
+    /// - `lanes`: raise `lanes`. Events are then only in order for each contact.
+    /// - `batches`: set `batch`, once the receiver is prepared for it.
+    /// - `larger_batches`: raise the limits in `batch`.
+    /// - `higher_rate`: raise `rate`.
+    /// - `fewer_events`: subscribe to fewer `events`, or add `conditions`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>, required = false)]
+    remedies: Vec<Remedy>,
 }
 
 impl HealthView {
@@ -208,6 +211,14 @@ impl HealthView {
         self.detail = Some(parts.join("; "));
         self.forecast = Some(forecast.into());
     }
+
+    pub(super) fn add_remedies(&mut self, lag: Lag) {
+        if let Some(advice) = lag.advice() {
+            let parts: Vec<_> = self.detail.as_deref().into_iter().chain([advice]).collect();
+            self.detail = Some(parts.join("; "));
+        }
+        self.remedies = lag.remedies;
+    }
 }
 
 impl From<Health> for HealthView {
@@ -219,6 +230,7 @@ impl From<Health> for HealthView {
             backlog_seconds: health.backlog_time.map(|time| time.as_secs()),
             overloaded: health.is_overloaded,
             forecast: None,
+            remedies: Vec::new(),
         }
     }
 }

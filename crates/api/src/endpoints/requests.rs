@@ -127,7 +127,7 @@ macro_rules! requests {
             #[schema(schema_with = schemas::description)]
             pub description: Option<String>,
             /// The number of lanes: how many events can be delivered at the same time. With more than one lane, events are only
-            /// in order for each contact.
+            /// in order for each contact. A change also applies to the events that already wait.
             #[serde(default, deserialize_with = "integer_not_null")]
             #[schema(minimum = 1, maximum = 64, nullable = false)]
             pub lanes: Option<u16>,

@@ -2,7 +2,7 @@
 
 use recadero_api::endpoints::forecast::Forecast;
 use recadero_api::endpoints::health::{Health, HealthState};
-use recadero_core::settings::body_format::BodyFormat;
+use recadero_api::endpoints::lag::{Lag, about};
 use recadero_core::store::scans::Discard;
 
 use crate::texts::Texts;
@@ -16,14 +16,7 @@ pub struct Delay {
 
 impl Delay {
     /// What the measured speeds say.
-    pub fn measured(texts: &Texts, health: &Health, forecast: Forecast, format: BodyFormat) -> Self {
-        let advice = if format.is_chat() {
-            texts.mail.channel_behind
-        } else if forecast.has_batches {
-            texts.delay.use_larger_batches
-        } else {
-            texts.delay.use_batches
-        };
+    pub fn measured(texts: &Texts, health: &Health, forecast: Forecast) -> Self {
         let texts = &texts.delay;
         let mut late = (texts.late)(&duration(forecast.delay));
         if forecast.is_full {
@@ -39,8 +32,30 @@ impl Delay {
         if health.is_overloaded || health.state == HealthState::Paced && health.found_pace.is_none() {
             sentences.push(texts.overloaded);
         }
-        sentences.push(advice);
         Self { text: sentences.join(" "), is_warning: true }
+    }
+
+    /// What to say about a webhook that is behind, if neither a forecast nor its health says anything.
+    pub fn estimated(texts: &Texts, lag: &Lag) -> Option<Self> {
+        if !lag.is_behind || lag.remedies.is_empty() {
+            return None;
+        }
+        let text = match lag.delay_ms {
+            Some(delay_ms) => (texts.delay.late)(&duration(about(delay_ms))),
+            None if lag.speed.chat_interval_us.is_some() => texts.speed_up.chat_limit.to_owned(),
+            None => return None,
+        };
+        Some(Self { text, is_warning: false })
+    }
+
+    /// Adds the best remedy, if the delay will not end soon by itself.
+    pub fn advise(&mut self, texts: &Texts, lag: &Lag) {
+        self.is_warning |= lag.is_lasting;
+        if let Some(remedy) = lag.remedies.first()
+            && self.is_warning
+        {
+            self.text = format!("{} {}", self.text, (texts.speed_up.advice)(*remedy));
+        }
     }
 
     pub fn of_discard(texts: &Texts, discard: Discard) -> Self {

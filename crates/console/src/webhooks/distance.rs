@@ -1,5 +1,4 @@
-//! Finds out whether events pile up only because each request takes long. Batches help then. More lanes do not,
-//! because waiting events stay in their lanes.
+//! Finds out whether events pile up only because each request takes long.
 
 use recadero_api::endpoints::health::{Health, HealthState};
 use recadero_core::attempts::attempt::Outcome;
@@ -14,8 +13,7 @@ const ROUND_TRIP_MIN_MS: u64 = 50;
 /// A backlog counts if its oldest event has waited this long, and sending it takes this long too.
 const DELAY_MIN_MS: u64 = 10_000;
 
-/// The median duration of the latest requests, if it explains the backlog of an endpoint without batches. `log` has the
-/// newest row first.
+/// The median duration of the latest requests, if it explains the backlog of an endpoint. `log` has the newest row first.
 pub fn limiting_round_trip_ms(endpoint: &Endpoint, health: &Health, log: &[Attempt], now_ms: u64) -> Option<u64> {
     let attempts: Vec<_> = log.iter().filter(|it| !it.is_test() && !it.row.outcome.is_skip()).collect();
     let sample = attempts.first_chunk::<SAMPLE_ATTEMPTS>()?;
@@ -30,6 +28,5 @@ pub fn limiting_round_trip_ms(endpoint: &Endpoint, health: &Health, log: &[Attem
     let is_behind = now_ms.saturating_sub(endpoint.oldest_ms?) >= DELAY_MIN_MS
         && endpoint.backlog_events.saturating_mul(event_us) / 1_000 >= DELAY_MIN_MS;
     let is_far = round_trip_ms >= ROUND_TRIP_MIN_MS;
-    let can_use_batches = endpoint.config.batch.is_none() && endpoint.config.format.is_json();
-    (can_use_batches && is_delivering && is_unhindered && is_behind && is_far).then_some(round_trip_ms)
+    (is_delivering && is_unhindered && is_behind && is_far).then_some(round_trip_ms)
 }

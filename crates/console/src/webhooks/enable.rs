@@ -10,6 +10,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::endpoints::lag::about;
 use recadero_api::endpoints::{Backlog, Enabled};
 use recadero_api::history::attempts::Filter;
 use recadero_api::request::page::Params;
@@ -18,6 +19,8 @@ use recadero_api::{Code, Problem, Service, audit};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::reporting::audit::AuditAction;
+use recadero_core::reporting::delay_warnings::LATE_AFTER_MS;
+use recadero_core::reporting::remedies::Speed;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use tokio::time::{Instant, sleep};
@@ -99,7 +102,7 @@ async fn ask(
         test: QuickTest::find(&service, &page, &at, &endpoint, Place::Enable).await?,
         effects,
         legend: texts.legend,
-        choices: choices(&service, page.texts, &endpoint, restorable),
+        choices: choices(&service, page.texts, &endpoint, restorable, service.speed(&at.workspace, &endpoint).await),
         fields: from_field(&at, &back),
         button: page.texts.enable_label(&endpoint).to_owned(),
         action: format!("{}/enable", endpoint_path(&at)),
@@ -110,21 +113,33 @@ async fn ask(
 }
 
 /// The choices that differ for these numbers of events. The one that loses least is first, and selected.
-fn choices(service: &Service, texts: &Texts, endpoint: &Endpoint, restorable: u64) -> Vec<Choice> {
+fn choices(
+    service: &Service,
+    texts: &Texts,
+    endpoint: &Endpoint,
+    restorable: u64,
+    speed: Option<Speed>,
+) -> Vec<Choice> {
     let waiting = endpoint.backlog_events;
     let texts = &texts.enable;
     let mut choices = Vec::new();
     let mut add = |value, label, hint| {
         choices.push(Choice { name: "backlog", value, label, hint, is_selected: choices.is_empty() });
     };
+    let with_time = |hint: String, events| match speed.and_then(|speed| speed.time_ms(events)) {
+        Some(ms) if ms > LATE_AFTER_MS => {
+            format!("{hint} {}", (texts.time)(&duration(about(ms)))).trim_start().to_owned()
+        }
+        _ => hint,
+    };
     let without_dropped = if restorable > 0 { (texts.deliver_hint)(restorable) } else { String::new() };
     if restorable > 0 {
         let label = if endpoint.dropped.gone > 0 { texts.all_kept } else { texts.all };
-        add("all", label(restorable + waiting), (texts.all_hint)(restorable, waiting));
+        add("all", label(restorable + waiting), with_time((texts.all_hint)(restorable, waiting), restorable + waiting));
     }
     if waiting > 0 {
         let retention = duration(service.policy.limits.dropped_retention);
-        add("deliver", (texts.deliver)(waiting), without_dropped);
+        add("deliver", (texts.deliver)(waiting), with_time(without_dropped, waiting));
         let kept = service.policy.limits.dropped_events;
         let hint = if waiting > kept {
             (texts.discard_many_hint)(waiting, kept, &retention)

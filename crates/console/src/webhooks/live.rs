@@ -18,6 +18,7 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::reporting::remedies::Remedy;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 
@@ -57,7 +58,8 @@ pub struct Live {
     suggestion: Option<String>,
     /// Whether one of the latest batches counts as delivered, although some of its events may have failed.
     may_hide_failures: bool,
-    may_write: bool,
+    /// Whether the delay or the suggestion leads to *Speed up deliveries*.
+    offers_speed_up: bool,
     retries: Retries,
     quota: Option<Quota>,
     headings: [Heading; 2],
@@ -114,13 +116,25 @@ impl Live {
         let mut story = Story::tell(service, page, workspace, endpoint, state).await?;
         let undelivered = Undelivered { lost: story.lost_events(), ..Undelivered::of(endpoint, service.now_ms()) };
         let figures = Figures::new(texts, path.clone(), undelivered);
-        let delay = if let Some(discard) = service.discard(workspace, endpoint).await? {
+        let forecast = service.forecast(workspace, endpoint).await?;
+        let lag = service.lag(workspace, endpoint, forecast).await;
+        let mut delay = if let Some(discard) = service.discard(workspace, endpoint).await? {
             Some(Delay::of_discard(texts, discard))
-        } else if let Some(forecast) = service.forecast(workspace, endpoint).await? {
-            Some(Delay::measured(texts, &health, forecast, endpoint.config.format))
+        } else if let Some(forecast) = forecast {
+            Some(Delay::measured(texts, &health, forecast))
         } else {
-            Delay::of(texts, &health)
+            Delay::of(texts, &health).or_else(|| Delay::estimated(texts, lag.as_ref()?))
         };
+        if let (Some(delay), Some(lag)) = (&mut delay, &lag) {
+            delay.advise(texts, lag);
+        }
+        let remedy = lag.as_ref().and_then(|lag| lag.remedies.first());
+        let suggestion = match (round_trip_ms, remedy) {
+            (Some(ms), Some(Remedy::Lanes)) => Some((texts.speed_up.lanes_suggestion)(&duration_ms(ms))),
+            (Some(ms), Some(Remedy::Batches)) => Some((texts.batches.suggestion)(&duration_ms(ms))),
+            _ => None,
+        };
+        let is_late = lag.as_ref().is_some_and(|lag| lag.is_behind) || delay.as_ref().is_some_and(|it| it.is_warning);
         if delay.as_ref().is_some_and(|delay| delay.is_warning) {
             story.tell_behind();
         }
@@ -133,9 +147,9 @@ impl Live {
             figures: figures.with_attempts(&hours),
             charts: has_attempts.then(|| [chart::attempts_per_hour(texts, &hours), chart::durations(texts, &hours)]),
             delay,
-            suggestion: round_trip_ms.map(|ms| (texts.batches.suggestion)(&duration_ms(ms))),
+            offers_speed_up: page.may_write() && remedy.is_some() && (is_late || suggestion.is_some()),
+            suggestion,
             may_hide_failures,
-            may_write: page.may_write(),
             retries: retries(service, texts, workspace, endpoint).await?,
             quota: Quota::of_endpoint(service, page, workspace, endpoint).await?,
             headings: [Heading::plain(texts.log.time, "w-3"), Heading::plain(texts.terms.duration, "w-2 number")],

@@ -48,6 +48,7 @@ impl Missing {
         let replay = service.find_replay(&at.workspace, &at.endpoint).await?;
         // While other events fail, resent ones would only wait behind them.
         let is_ready = matches!(state, State::New | State::Healthy | State::Dropped | State::Excluding)
+            || state == State::Behind && endpoint.health.probe.is_none()
             || state == State::Failing && endpoint.backlog_events == 0;
         let mut lost_since_ms = None;
         if let Some(lost) = lost {

@@ -22,6 +22,8 @@ names! {
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
     pub enum State {
         Healthy = "healthy",
+        /// Nothing needs a repair, but new events wait for more than a minute.
+        Behind = "behind",
         /// Nothing fails, but dropped events can still be recovered.
         Dropped = "dropped",
         /// Nothing fails, but in the last 24 hours its conditions have excluded every event that they apply to.
@@ -61,6 +63,13 @@ impl State {
         if is_missing_events {
             return Ok(Self::Dropped);
         }
+        // A chat channel's 429 uses no attempt, so its events only wait.
+        let is_busy_channel = endpoint.config.format.is_chat()
+            && matches!(state, Self::Retrying | Self::Failing)
+            && endpoint.last_attempt.as_ref().is_some_and(|last| last.row.status == Some(429));
+        if (state == Self::Healthy || is_busy_channel) && service.is_behind(workspace, endpoint).await? {
+            return Ok(Self::Behind);
+        }
         let may_exclude = matches!(state, Self::New | Self::Healthy) && !endpoint.config.conditions.is_empty();
         if may_exclude && service.condition_counts(workspace, &endpoint.id).await?.excludes_all() {
             return Ok(Self::Excluding);
@@ -91,6 +100,7 @@ impl State {
         match self {
             Self::New => texts.state.new,
             Self::Healthy => texts.state.healthy,
+            Self::Behind => texts.state.behind,
             Self::Dropped => texts.state.dropped,
             Self::Excluding => texts.exclusions.state,
             Self::Postponed => texts.state.postponed,
@@ -130,7 +140,8 @@ impl StateWithCause {
         let since = endpoint.disabled.map(|disabled| (texts.terms.since, Timestamp(disabled.at_ms)));
         let (cause, time) = match state {
             State::New => (texts.state.no_attempts.to_owned(), None),
-            State::Healthy | State::Dropped => {
+            State::Behind if last_failure.is_some() => (failure().unwrap_or_default(), next),
+            State::Healthy | State::Behind | State::Dropped => {
                 let delivery = last.map(|last| (texts.state.last_delivery, Timestamp(last.at_ms)));
                 (String::new(), delivery)
             }

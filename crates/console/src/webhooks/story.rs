@@ -130,7 +130,7 @@ impl Story {
 
     /// Says that the webhook does not catch up, unless the headline names another problem.
     pub fn tell_behind(&mut self) {
-        if self.state == State::Healthy {
+        if matches!(self.state, State::Healthy | State::Behind) {
             self.texts.overview.behind.clone_into(&mut self.title);
             self.is_behind = true;
         }
@@ -154,6 +154,7 @@ impl Story {
             || Health::of(endpoint, service).state == HealthState::Starting;
         let (title, next) = match self.state {
             State::New => (texts.new, Some(texts.new_next)),
+            State::Behind => (catching_up.as_str(), None),
             State::Healthy if has_backlog => (catching_up.as_str(), None),
             State::Healthy => (texts.healthy, None),
             State::Dropped if self.lost_events() > 0 => (texts.missing_some, Some(texts.missing_next)),
@@ -173,7 +174,8 @@ impl Story {
         self.facts.extend(next.map(str::to_owned));
         match (&endpoint.last_attempt, self.state) {
             (_, State::New) => self.actions.push(Action { label: texts.send_test, path: format!("{path}/test") }),
-            (Some(last), State::Healthy | State::Dropped) => {
+            (_, State::Behind) if self.failure.is_some() => self.add_next_attempt(service, endpoint.next_probe_ms),
+            (Some(last), State::Healthy | State::Behind | State::Dropped) => {
                 self.times.push((page.texts.state.last_delivery, Timestamp(last.at_ms)));
             }
             (Some(last), State::Retrying | State::Failing) => {

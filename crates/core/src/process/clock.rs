@@ -151,3 +151,14 @@ pub fn rfc3339(unix_ms: u64) -> String {
     let at = at.unwrap_or(time::OffsetDateTime::UNIX_EPOCH);
     at.format(FORMAT).expect("a UTC time has all components of the format")
 }
+
+/// A time of so many seconds, in whole minutes from two minutes on, and in whole hours from two hours on.
+#[doc(hidden)]
+pub fn rounded_up(seconds: u64) -> Duration {
+    let unit = match seconds {
+        ..120 => 1,
+        120..7_200 => 60,
+        _ => 3_600,
+    };
+    Duration::from_secs(seconds.div_ceil(unit) * unit)
+}

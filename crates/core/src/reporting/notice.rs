@@ -91,7 +91,7 @@ names! {
         Dropped = "dropped",
         /// Dropped events will soon be deleted.
         Expiring = "expiring",
-        /// The endpoint is behind, and loses its oldest events if the memory of the store keeps growing.
+        /// The endpoint is behind: its events stay late, or it may lose the oldest ones.
         Behind = "behind",
     }
 }

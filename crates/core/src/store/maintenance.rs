@@ -28,6 +28,7 @@ pub trait MaintenanceStore: Send + Sync {
     ///   older than the log's age limit, and has none of the recent attempts.
     /// - The owners of client certificates are warned before these expire
     ///   ([`warn_at_ms`](crate::credentials::client_certificate::ClientCertificate::warn_at_ms)).
+    /// - The owner of an endpoint whose events stay late is warned (`reporting::delay_warnings`).
     /// - Held lanes that may send again become ready, because the plans that include webhooks may have changed.
     /// - Event ids beyond the dedupe window are forgotten.
     /// - Releases and purges that were interrupted are completed.

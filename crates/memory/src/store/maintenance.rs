@@ -51,6 +51,7 @@ impl MaintenanceStore for MemoryStore {
                 maintain_endpoint(endpoint, retention, &operation);
                 endpoint.warn_of_filling(&mut operation);
                 endpoint.measure_progress(now_ms);
+                endpoint.watch_delay(&mut operation);
                 overflowed += std::mem::take(&mut endpoint.dropped_list.overflowed);
                 if endpoint.move_progress(now_ms) != MoveProgress::Done {
                     due_moves.push((endpoint.workspace.clone(), endpoint.id.clone()));

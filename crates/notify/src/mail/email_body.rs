@@ -18,6 +18,7 @@ use recadero_texts::Explanation;
 use recadero_texts::{Locale, Mail, Occasion, Texts, fill, short_duration};
 use url::Url;
 
+use super::catching_up;
 use super::facts::{Facts, Lost};
 
 /// The maximum length of a response excerpt, in characters and in lines.
@@ -140,20 +141,28 @@ impl View {
         let is_disabled = endpoint.is_some_and(|endpoint| endpoint.disabled.is_some());
         let is_about_drops = matches!(occasion, Occasion::Dropping | Occasion::Expiring);
         // Enabling restores dropped events in order. Resending would put them behind those that wait.
-        let is_about_memory = matches!(occasion, Occasion::Behind | Occasion::Filling | Occasion::Evicted);
-        let asks_to_enable = (occasion.is_disabling() || is_about_drops || is_about_memory) && is_disabled;
-        let needs_repair =
-            occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
+        let is_about_backlog =
+            matches!(occasion, Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted);
+        let asks_to_enable = (occasion.is_disabling() || is_about_drops || is_about_backlog) && is_disabled;
+        let has_remedy = catching_up::remedy(facts).is_some();
+        let needs_repair = !has_remedy
+            && occasion != Occasion::Manual
+            && endpoint.is_some()
+            && (is_disabled || !occasion.is_disabling());
         let last = facts.last.as_ref();
         let format = endpoint.map_or(BodyFormat::Json, |endpoint| endpoint.config.format);
         let explanation =
             last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, format, policy));
-        let advice =
-            endpoint.map(|endpoint| advice(texts, occasion, facts, endpoint, explanation.as_ref(), lost).join(" "));
+        let advice = endpoint
+            .map(|endpoint| advice(Texts::of(locale), occasion, facts, endpoint, explanation.as_ref(), lost).join(" "));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
         let (below, button) = match (asks_to_enable, is_about_drops) {
             (true, _) => ("", texts.enable_button),
             (false, true) => ("/dropped", texts.dropped_button),
+            // Lost events are resent on the first page.
+            (false, false) if has_remedy && occasion != Occasion::Evicted => {
+                ("/speed-up", Texts::of(locale).speed_up.title)
+            }
             (false, false) => ("", texts.open_button),
         };
         let is_refused = needs_repair && last.is_some_and(|last| matches!(last.row.status, Some(401 | 403)));
@@ -176,8 +185,8 @@ impl View {
             description: endpoint.map(description).unwrap_or_default(),
             figures: endpoint.map_or_else(Vec::new, |endpoint| {
                 let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, texts.waiting_note)];
-                // This warning looks ahead. Drops and losses have their own.
-                if occasion == Occasion::Filling {
+                // These warnings look ahead. Drops and losses have their own.
+                if matches!(occasion, Occasion::Delayed | Occasion::Filling) {
                     return figures;
                 }
                 // Lost events were dropped too, so a zero beside them would be false.
@@ -238,6 +247,7 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
         ("timeout", locale.duration(policy.timeout)),
         ("kept_for", locale.duration(policy.limits.backlog_age)),
         ("archived_for", facts.archived_for(policy).map(short_duration).unwrap_or_default()),
+        ("delay", catching_up::delay(facts).map(|delay| locale.duration(delay)).unwrap_or_default()),
         ("failed_at", time(facts.last.as_ref().map(|last| last.at_ms))),
         ("retried_at", time(endpoint.and_then(|endpoint| endpoint.next_probe_ms))),
         ("dropped_expire", time(endpoint.and_then(|endpoint| endpoint.dropped.expires_ms))),
@@ -259,6 +269,7 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
         Occasion::Expiring | Occasion::Behind | Occasion::Filling => {
             vec![(texts.opening)(occasion), (texts.after_deletion)(facts.archived_for(policy).is_some())]
         }
+        Occasion::Delayed if catching_up::delay(facts).is_some() => vec![(texts.opening)(occasion), texts.late],
         _ => vec![(texts.opening)(occasion)],
     };
     if facts.is_our_outage {
@@ -269,18 +280,20 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
 
 /// The sentences that say what to do, for the state that the endpoint is in when the e-mail is written.
 fn advice<'a>(
-    texts: &Mail,
+    all_texts: &Texts,
     occasion: Occasion,
     facts: &Facts,
     endpoint: &Endpoint,
     explanation: Option<&'a Explanation>,
     lost: Lost,
 ) -> Vec<&'a str> {
+    let texts = &all_texts.mail;
     let (is_disabled, has_dropped) = (endpoint.disabled.is_some(), endpoint.dropped.events > 0);
     let action = explanation.map(|explanation| explanation.action.as_str());
     let repair = Some(action.unwrap_or(texts.answer_in_time));
     let resend = has_dropped.then_some(texts.resend_dropped);
-    let has_lost = lost.events > 0 && occasion != Occasion::Filling || occasion == Occasion::Evicted;
+    let has_lost =
+        lost.events > 0 && !matches!(occasion, Occasion::Delayed | Occasion::Filling) || occasion == Occasion::Evicted;
     let way_back = has_lost.then_some(if lost.is_archived { texts.resend_lost } else { texts.fetch_gone });
     let caveat = (has_lost && lost.is_archive_incomplete).then_some(texts.history_incomplete);
     let rest = if has_dropped || has_lost { resend } else { Some(texts.nothing_to_do) };
@@ -296,9 +309,12 @@ fn advice<'a>(
         Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, steps, with_dropped, meanwhile],
         Occasion::Dropping | Occasion::Expiring if action.is_some() => vec![action, resend],
         Occasion::Dropping | Occasion::Expiring => vec![rest],
-        Occasion::Behind | Occasion::Filling | Occasion::Evicted if is_disabled => vec![action, steps, meanwhile],
-        Occasion::Behind | Occasion::Filling | Occasion::Evicted => {
-            vec![action.or(Some(how_to_catch_up(texts, facts, endpoint)))]
+        Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted if is_disabled => {
+            vec![action, steps, meanwhile]
+        }
+        Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted => {
+            let otherwise = (!has_lost).then_some(texts.nothing_to_do);
+            vec![action.or(catching_up::advice(all_texts, facts)).or(otherwise)]
         }
         _ if !is_disabled => vec![Some(texts.enabled_again), rest],
         Occasion::Manual => vec![Some(texts.enable_if_unintended), with_dropped],
@@ -307,20 +323,6 @@ fn advice<'a>(
         }
     };
     sentences.into_iter().flatten().chain(way_back).chain(caveat).collect()
-}
-
-/// The advice for a working endpoint with a large backlog. Its owner cannot help if the delay is ours.
-fn how_to_catch_up(texts: &Mail, facts: &Facts, endpoint: &Endpoint) -> &'static str {
-    let request_ms = endpoint.last_attempt.as_ref().map_or(0, |last| last.row.duration_ms);
-    if facts.is_our_outage {
-        texts.after_our_outage
-    } else if endpoint.health.pace.start.is_some_and(|start| start.holds_back(endpoint.config.lanes, request_ms)) {
-        if endpoint.health.pace.found().is_some() { texts.found_pace } else { texts.starting }
-    } else if endpoint.config.format.is_chat() {
-        texts.channel_behind
-    } else {
-        texts.catch_up
-    }
 }
 
 fn short(text: &str) -> String {

@@ -11,6 +11,7 @@ use std::time::Duration;
 use recadero_core::failures::{FailureCause, count_causes, recent_failures};
 use recadero_core::ids::EndpointId;
 use recadero_core::reporting::notice::Notice;
+use recadero_core::reporting::remedies::Speed;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::records::{Attempt, Endpoint, QuotaUse, Workspace};
@@ -46,6 +47,8 @@ pub struct Facts {
     pub others: Vec<(Endpoint, u32)>,
     /// For a notice about a large backlog: whether an outage on the platform's side has kept the events waiting.
     pub is_our_outage: bool,
+    /// For a notice about a backlog: what limits the endpoint.
+    pub speed: Option<Speed>,
 }
 
 impl Facts {
@@ -114,11 +117,13 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
     let mut failures = match occasion {
         Occasion::Recovered | Occasion::Certificate => Vec::new(),
         // Earlier failures are not the cause, or were days ago. What matters is whether the next attempt would fail as well.
-        Occasion::Expiring | Occasion::Behind | Occasion::Filling | Occasion::Evicted => last_attempt
-            .filter(|last| FailureCause::of(last).is_some() && !last.row.is_split())
-            .into_iter()
-            .cloned()
-            .collect(),
+        Occasion::Expiring | Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted => {
+            last_attempt
+                .filter(|last| FailureCause::of(last).is_some() && !last.row.is_split())
+                .into_iter()
+                .cloned()
+                .collect()
+        }
         _ => {
             let latest_ms = last_attempt.filter(|_| worst.is_some()).map_or(0, |last| last.at_ms);
             recent_failures(store, policy, workspace, id, notice.at_ms.max(latest_ms)).await?
@@ -131,8 +136,16 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
         (Some(endpoint), Occasion::Filling | Occasion::Evicted) => is_our_outage(store, notice, endpoint).await,
         _ => false,
     };
+    let speed = match (&endpoint, occasion) {
+        (Some(endpoint), Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted) => {
+            // The warning must go out even if the log cannot be read.
+            recadero_history::read_speed(store, workspace, endpoint).await.ok()
+        }
+        _ => None,
+    };
     Ok(Facts {
         is_our_outage,
+        speed,
         platform: platform.to_owned(),
         workspace: store.workspace(workspace).await?,
         quota_used: worst.is_some().then_some(quota.used),

@@ -8,7 +8,7 @@
 --@keys lane queue kept
 --@include dropped/oldest dropped/discarding lanes/backlog lanes/backlog_warnings lanes/release health/endpoint_counts
 --@include memory_pressure/footprint maintenance/key_types maintenance/clock_steps maintenance/readings
---@include maintenance/step maintenance/retention maintenance/ended_lanes lanes/moves
+--@include maintenance/step maintenance/retention maintenance/ended_lanes maintenance/delay_watch lanes/moves
 --@records certificate
 --@constants DROP_WARNING_INTERVAL_MS
 local Maintain = {}
@@ -111,6 +111,7 @@ function Maintain.conclude(endpoint, events, bytes, oldest_ms)
   EndedLanes.delete(endpoint)
   warn_of_filling(endpoint, events, bytes)
   Readings.measure_progress(endpoint, events, oldest_ms)
+  DelayWatch.visit(endpoint, events, oldest_ms)
   return Maintain.warn_of_expiry(endpoint)
 end
 

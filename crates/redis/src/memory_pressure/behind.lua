@@ -26,22 +26,27 @@ function Behind.can_be_behind(endpoint, events)
   return true
 end
 
--- An inactive endpoint is not behind. All of its lanes must be loaded.
-function Behind.is_behind(endpoint)
+-- Whether the backlog takes too long because of the receiver, or of this time between two requests. All lanes must be loaded.
+function Behind.is_too_slow(endpoint, interval_us)
   local events, longest_lane, in_failing_lanes = sum_backlog(endpoint.lanes), 0, 0
-  if not Behind.can_be_behind(endpoint, events) then return false end
   for _, lane in ipairs(endpoint.lanes) do
     longest_lane = math.max(longest_lane, lane.waiting_events)
     if lane.pool == SUSPECT then in_failing_lanes = in_failing_lanes + lane.waiting_events end
   end
   local receiver_us, per_request = Behind.best_delivery(endpoint)
+  local by_rate_us = math.floor(events / per_request) * interval_us
+  return 2 * in_failing_lanes > events or math.max(longest_lane * receiver_us, by_rate_us) > BEHIND_AFTER_US
+end
+
+-- An inactive endpoint is not behind. All of its lanes must be loaded.
+function Behind.is_behind(endpoint)
+  if not Behind.can_be_behind(endpoint, (sum_backlog(endpoint.lanes))) then return false end
   local interval_us = 0
   if endpoint.is_restricted == 1 then
     local health = Health.of(endpoint)
     interval_us = Health.has_found_pace(health) and Health.token_interval_us(health) or health.interval_us
   end
-  local by_rate_us = math.floor(events / per_request) * interval_us
-  return 2 * in_failing_lanes > events or math.max(longest_lane * receiver_us, by_rate_us) > BEHIND_AFTER_US
+  return Behind.is_too_slow(endpoint, interval_us)
 end
 
 -- Whether an egress outage has lately postponed an event that is still the head of its lane.

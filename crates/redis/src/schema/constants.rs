@@ -10,6 +10,9 @@ use recadero_core::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
 use recadero_core::memory_pressure::borrowing::{BORROW_FACTOR, SLACK_BYTES_MAX, SLACK_EVENTS_MAX, SLACK_PARTS};
 use recadero_core::memory_pressure::history::ROWS_FLOOR;
 use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
+use recadero_core::reporting::delay_warnings::{
+    DELAY_LOOK_MS, DELAY_LOOK_MS_MAX, DELAY_PERIOD_MS, DELAY_WARNING_PREFIX, LATE_AFTER_MS, LONG_DELAY_MS,
+};
 use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::reporting::loss::{LOSS_PAUSE_MS, LOSS_WARNING_PREFIX};
 use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX};
@@ -169,6 +172,12 @@ fn rules() -> Vec<(&'static str, String)> {
         ("FILLING_WARNING_PREFIX", lua_string(FILLING_WARNING_PREFIX)),
         ("FULL_WARNING_DELAY_MS", FULL_WARNING_DELAY_MS.to_string()),
         ("FULL_WARNING_PREFIX", lua_string(FULL_WARNING_PREFIX)),
+        ("DELAY_WARNING_PREFIX", lua_string(DELAY_WARNING_PREFIX)),
+        ("LATE_AFTER_MS", LATE_AFTER_MS.to_string()),
+        ("DELAY_LOOK_MS", DELAY_LOOK_MS.to_string()),
+        ("DELAY_LOOK_MS_MAX", DELAY_LOOK_MS_MAX.to_string()),
+        ("DELAY_PERIOD_MS", DELAY_PERIOD_MS.to_string()),
+        ("LONG_DELAY_MS", LONG_DELAY_MS.to_string()),
         ("PROGRESS_AFTER_MS", PROGRESS_AFTER_MS.to_string()),
         ("PROGRESS_EVENTS_MIN", PROGRESS_EVENTS_MIN.to_string()),
         ("PROGRESS_PERIOD_MS", PROGRESS_PERIOD_MS.to_string()),

@@ -82,6 +82,7 @@ includes!(
     "logs/packed_summary",
     "logs/statistics",
     "maintenance/clock_steps",
+    "maintenance/delay_watch",
     "maintenance/ended_lanes",
     "maintenance/key_types",
     "maintenance/readings",

@@ -30,7 +30,6 @@ texts! {
             es: format!("Cada solicitud a tu servidor tarda alrededor de {time}. Con lotes, los eventos en espera \
                          llegarían antes."),
         }
-        set_up { en: "Speed up deliveries", es: "Acelerar las entregas" }
         id { en: "Batch ID", es: "ID del lote" }
         /// Followed by the id of the batch.
         sent_in(count: u64) {

@@ -43,6 +43,11 @@ texts! {
             en: format!("Without {}.", count(dropped, "dropped event", "dropped events")),
             es: format!("No incluye lo descartado: {}.", Es.events(dropped)),
         }
+        /// How long the events of a choice take.
+        time(time: &str) {
+            en: format!("Sending them takes about {time}, and new events wait behind them."),
+            es: format!("Enviarlos llevará aproximadamente {time}, y los eventos nuevos esperarán detrás."),
+        }
         still_discarding {
             en: "The waiting events are being discarded. The webhook is enabled as soon as that is done.",
             es: "Se están descartando los eventos en espera. El webhook se habilitará en cuanto termine el proceso.",

@@ -34,8 +34,8 @@ texts! {
             es: "El endpoint no está disponible. Los eventos se enviarán cuando se recupere.",
         }
         held_by_older_lanes {
-            en: "The number of lanes was changed. Events in the previous lanes are sent first.",
-            es: "Se ha cambiado el número de carriles. Primero se envían los eventos de los carriles anteriores.",
+            en: "The number of lanes was changed. The waiting events are moving to their new lanes.",
+            es: "Se ha cambiado el número de carriles. Los eventos en espera están pasando a sus nuevos carriles.",
         }
         /// How many events are sent before another one.
         ahead(events: u64) {

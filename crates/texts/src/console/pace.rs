@@ -98,14 +98,6 @@ texts! {
             en: "At the current speed, this webhook will never catch up.",
             es: "A la velocidad actual, este webhook nunca se pondrá al día.",
         }
-        use_batches {
-            en: "Turn on batches if your server accepts them: they also speed up the events that already wait.",
-            es: "Activa los lotes si tu servidor los admite: también aceleran los eventos que ya están en espera.",
-        }
-        use_larger_batches {
-            en: "Allow larger batches, make your server answer faster, or select fewer events.",
-            es: "Permite lotes más grandes, haz que tu servidor responda más rápido o selecciona menos eventos.",
-        }
         overloaded {
             en: "More events arrive than the maximum rate allows.",
             es: "Llegan más eventos de los que permite el ritmo máximo.",

@@ -10,6 +10,7 @@ texts! {
     State {
         new { en: "New", es: "Nuevo" }
         healthy { en: "Healthy", es: "Operativo" }
+        behind { en: "Behind", es: "Atrasado" }
         dropped { en: "Events missing", es: "Faltan eventos" }
         postponed { en: "Delayed", es: "Con retraso" }
         retrying { en: "Retrying", es: "Reintentando" }

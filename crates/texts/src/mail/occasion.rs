@@ -1,6 +1,7 @@
 //! What an e-mail is about.
 
 use recadero_core::reporting::backlog_warnings::FILLING_WARNING_PREFIX;
+use recadero_core::reporting::delay_warnings::DELAY_WARNING_PREFIX;
 use recadero_core::reporting::loss::LOSS_WARNING_PREFIX;
 use recadero_core::reporting::notice::{DisableReason, Notice, NoticeKind, WarningReason};
 
@@ -27,6 +28,8 @@ pub enum Occasion {
     Expiring,
     /// The endpoint is behind, and may lose events to memory pressure.
     Behind,
+    /// The endpoint has been behind for an hour, and needs more than another.
+    Delayed,
     /// The backlog has reached half of its limits.
     Filling,
     /// The endpoint has lost events to memory pressure, or to its own limits.
@@ -41,6 +44,7 @@ impl Occasion {
             (NoticeKind::Enabled, _) => Self::Recovered,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Certificate) => Self::Certificate,
             (NoticeKind::Warning, _) if notice.id.starts_with(FILLING_WARNING_PREFIX) => Self::Filling,
+            (NoticeKind::Warning, _) if notice.id.starts_with(DELAY_WARNING_PREFIX) => Self::Delayed,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Behind) => Self::Behind,
             (NoticeKind::Warning, _) if notice.is_about_eviction() => Self::Evicted,
             (NoticeKind::Warning, _) if notice.id.starts_with(LOSS_WARNING_PREFIX) => Self::Evicted,

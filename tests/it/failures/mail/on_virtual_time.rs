@@ -12,6 +12,7 @@ use recadero::store::records::Workspace;
 use recadero::store::{AdminStore, QueryStore};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
+use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -80,6 +81,64 @@ async fn an_e_mail_counts_the_causes_in_the_window() {
     publish("fine-too", 1).await;
     let later = email(&service, &workspace, &endpoint).await.text;
     assert!(later.contains("600 × HTTP 503") && !later.contains("404"), "{later}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_channel_that_is_hours_behind_gets_a_short_e_mail_with_the_remedy_that_it_can_use() {
+    for (status, locale, expected) in [
+        (202, "en", ["New events arrive about 3 hours late.", "Select fewer event types", "Speed up deliveries"]),
+        (202, "es", ["un retraso aproximado de 3 horas.", "Selecciona menos tipos", "Acelerar las entregas"]),
+        (429, "en", ["HTTP 429", "Select fewer event types", "Speed up deliveries"]),
+    ] {
+        let service =
+            InProcessService::new(Policy::default(), move |_| Reply::Status(status, Duration::from_millis(300)));
+        let workspace = service.create_workspace("w").await;
+        let notify = vec!["ana@acme.test".to_owned()];
+        let record =
+            Workspace { plan: "advanced".to_owned(), notify, locale: locale.to_owned(), ..Workspace::default() };
+        service.store.put_workspace(&workspace, &record).await.unwrap();
+        let endpoint = service.create_endpoint(&workspace, "a", 1).await;
+        let mut config = service.store.endpoint(&workspace, &endpoint).await.unwrap().unwrap().config;
+        config.version += 1;
+        config.format = BodyFormat::Teams;
+        config.url = "https://prod-1.westus.logic.azure.com/workflows/a".to_owned();
+        service.store.put_endpoint(&workspace, &endpoint, &config).await.unwrap();
+        for number in 0..900 {
+            service.publish(&workspace, &format!("e-{number}"), number).await;
+        }
+        advance(Duration::from_secs(60 * 60)).await;
+        assert!(service.broker.outcomes().is_empty());
+        advance(Duration::from_secs(4 * 60)).await;
+        let [outcome] = &service.broker.outcomes()[..] else { panic!("{:?}", service.broker.outcomes()) };
+        let body: serde_json::Value = serde_json::from_slice(&outcome.body).unwrap();
+        assert_eq!((outcome.routing_key.as_str(), body["reason"].as_str()), ("endpoint.warning", Some("behind")));
+        let notice = Notice {
+            id: outcome.properties.message_id.clone().unwrap(),
+            kind: NoticeKind::Warning,
+            at_ms: service.clock.unix_ms(),
+            workspace,
+            endpoint,
+            event: None,
+            reason: "behind".to_owned(),
+            count: body["count"].as_u64(),
+            audit: None,
+        };
+
+        let writer = EmailWriter {
+            store: Arc::new(service.store.clone()),
+            policy: Arc::new(service.policy.clone()),
+            public_url: Some("https://hooks.example".parse().unwrap()),
+            platform: "Chatly".to_owned(),
+        };
+        let email = writer.write_body(&notice).await.unwrap();
+        println!("{}\n{}", email.subject, email.text);
+        assert!(expected.iter().all(|words| email.html.contains(words)), "{}", email.html);
+        let link = email.link.unwrap();
+        assert!(link.ends_with("/speed-up"), "{link}");
+        let (before_button, _) = email.text.split_once(&link).unwrap();
+        assert!(before_button.split_whitespace().count() <= 80, "{before_button}");
+        service.stop();
+    }
 }
 
 /// A channel that is always unavailable. It remembers when it was tried.

@@ -1,5 +1,6 @@
 //! What follows failed attempts, and how an endpoint recovers.
 
+mod delay_warnings;
 mod drop_warnings;
 mod exhausted;
 pub mod health;

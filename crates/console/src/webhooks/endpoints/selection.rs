@@ -46,12 +46,13 @@ impl crate::widgets::sort::Column for Column {
 }
 
 /// The states by urgency.
-const BY_URGENCY: [State; 11] = [
+const BY_URGENCY: [State; 12] = [
     State::Failing,
     State::DisabledAutomatically,
     State::Retrying,
     State::Postponed,
     State::Dropped,
+    State::Behind,
     State::Excluding,
     State::Unverified,
     State::DisabledManually,

@@ -1,6 +1,7 @@
-//! Watches an endpoint's backlog for its owner: warns as it fills, and measures its progress.
+//! Watches an endpoint's backlog for its owner: warns as it fills or stays late, and measures its progress.
 
 use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
+use recadero_core::reporting::delay_warnings::{DELAY_WARNING_PREFIX, LATE_AFTER_MS};
 use recadero_core::reporting::notice::DropReason::{BacklogAge, BacklogBytes, BacklogEvents};
 use recadero_core::reporting::notice::{Notice, NoticeKind, WarningReason};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, Progress, Reading, keep_readings};
@@ -33,12 +34,28 @@ impl EndpointState {
         }
     }
 
+    pub fn watch_delay(&mut self, operation: &mut Operation<'_>) {
+        let now_ms = operation.now_ms;
+        if self.oldest_ms().is_none_or(|oldest_ms| oldest_ms + LATE_AFTER_MS > now_ms) {
+            self.delay_watch.end();
+        } else if !self.may_send() {
+            self.delay_watch.interrupt();
+        } else if self.delay_watch.is_due(now_ms) {
+            let is_slow = self.is_inactive() || self.is_too_slow(self.health.pace.token_interval_us());
+            let is_own_delay = is_slow && self.is_sending(self.delay_watch.looked_ms(), now_ms);
+            if self.delay_watch.look(self.backlog_events, is_own_delay, now_ms) {
+                let id = format!("{DELAY_WARNING_PREFIX}{}-{now_ms}", self.id);
+                let notice = self.notice(NoticeKind::Warning, id, WarningReason::Behind.as_str(), now_ms);
+                let notice = Notice { count: Some(self.backlog_events), ..notice };
+                operation.outbox(&self.workspace).record_unless_full(&notice);
+            }
+        }
+    }
+
     /// Readings outlast failed attempts, because the waits for retries are part of the receiver's speed.
     pub fn measure_progress(&mut self, now_ms: u64) {
         let is_late = self.oldest_ms().is_some_and(|oldest_ms| oldest_ms + PROGRESS_AFTER_MS <= now_ms);
-        let has_postponed_lane =
-            self.lanes.values().any(|lane| lane.is_waiting(now_ms) && !lane.has_token && lane.lease.is_some());
-        if !is_late || !self.may_send() || has_postponed_lane {
+        if !is_late || !self.may_send() || self.has_postponed_lane(now_ms) {
             self.readings = None;
         } else if !self.is_inactive() {
             self.readings = Some(keep_readings(self.readings, self.reading(now_ms)));
@@ -53,6 +70,18 @@ impl EndpointState {
             is_by_limit && drop.at_ms > earlier.at_ms.max(now_ms.saturating_sub(PROGRESS_AFTER_MS))
         });
         Some(Progress { earlier, now: self.reading(now_ms), longest_lane: lengths.max().unwrap_or(0), is_full })
+    }
+
+    /// Whether the endpoint has made an attempt since this time, or waits for a retry or its rate.
+    fn is_sending(&self, since_ms: u64, now_ms: u64) -> bool {
+        let has_attempt = self.attempts_log.last_attempt().is_some_and(|last| last.at_ms > since_ms);
+        let is_waiting = self.lanes.values().any(|lane| lane.is_waiting(now_ms));
+        (has_attempt || is_waiting) && !self.has_postponed_lane(now_ms)
+    }
+
+    /// Whether a lane waits because of an egress outage.
+    fn has_postponed_lane(&self, now_ms: u64) -> bool {
+        self.lanes.values().any(|lane| lane.is_waiting(now_ms) && !lane.has_token && lane.lease.is_some())
     }
 
     fn reading(&self, at_ms: u64) -> Reading {

@@ -7,6 +7,7 @@ use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::attempts::health::Health;
 use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::reporting::backlog_warnings::BacklogWarnings;
+use recadero_core::reporting::delay_warnings::DelayWatch;
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::{DropReason, Notice, NoticeKind, WarningReason};
 use recadero_core::reporting::progress::Reading;
@@ -61,6 +62,7 @@ pub struct EndpointState {
     /// For each reason, the number at the end of the id of the last notice that counts drops.
     pub last_drop_notices: BTreeMap<DropReason, u64>,
     pub backlog_warnings: BacklogWarnings,
+    pub delay_watch: DelayWatch,
     pub readings: Option<[Reading; 2]>,
     pub throttling: Throttling,
     pub attempts_log: AttemptsLog,
@@ -96,6 +98,7 @@ impl EndpointState {
             loss: None,
             last_drop_notices: BTreeMap::new(),
             backlog_warnings: BacklogWarnings::default(),
+            delay_watch: DelayWatch::default(),
             readings: None,
             throttling: Throttling::default(),
             attempts_log: AttemptsLog::default(),

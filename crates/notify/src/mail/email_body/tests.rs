@@ -7,11 +7,23 @@ use recadero_core::credentials::signing::{Secrets, SignedBy};
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::parsing::text::is_invisible;
 use recadero_core::reporting::notice::{DisableReason, NoticeKind};
+use recadero_core::reporting::remedies::{Obstacle, Speed};
 use recadero_core::store::records::{Attempt, AttemptRow, Config, Disabled, DroppedSummary, Workspace};
 
 use super::*;
 
 const SECRET: &str = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD";
+
+/// An endpoint that only its rate limits.
+const PACED: Speed = Speed {
+    lanes: 1,
+    usable_lanes: 64,
+    batch: None,
+    request_us: 10_000,
+    interval_us: 1_000_000,
+    chat_interval_us: None,
+    obstacle: None,
+};
 
 fn notice(kind: NoticeKind, reason: &str) -> Notice {
     Notice {
@@ -63,6 +75,7 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
         platform: "Chatly".to_owned(),
         quota_used: None,
         is_our_outage: false,
+        speed: None,
         workspace: Some(Workspace {
             plan: "advanced".to_owned(),
             name: name.to_owned(),
@@ -449,13 +462,14 @@ fn an_owner_learns_how_to_catch_up_before_and_after_an_eviction() {
     let behind = notice(NoticeKind::Warning, "behind");
     let evicted = Notice { id: "evicted-ep_1-1".to_owned(), ..notice(NoticeKind::Warning, "dropped") };
     for (locale, notice, expected) in [
-        ("en", &behind, ["If that continues, we delete the oldest", "raise its rate limit"]),
-        ("en", &evicted, ["we began to delete the oldest", "fewer events. Check whether your system lacks data"]),
-        ("es", &behind, ["Si sigue así, eliminaremos los más antiguos", "sube su ritmo máximo"]),
-        ("es", &evicted, ["empezamos a eliminar los más antiguos", "menos eventos. Comprueba si a tu sistema"]),
+        ("en", &behind, ["If that continues, we delete the oldest", "Turn on batches"]),
+        ("en", &evicted, ["we began to delete the oldest", "already wait. Check whether your system lacks data"]),
+        ("es", &behind, ["Si sigue así, eliminaremos los más antiguos", "Activa los lotes"]),
+        ("es", &evicted, ["empezamos a eliminar los más antiguos", "en espera. Comprueba si a tu sistema"]),
     ] {
         let mut facts = facts(locale, "Acme", "");
         facts.last = None;
+        facts.speed = Some(PACED);
         facts.endpoint.as_mut().expect("an endpoint").disabled = None;
         let text = email(notice, &facts).text;
         assert!(expected.iter().all(|words| text.contains(words)), "{text}");
@@ -527,7 +541,7 @@ fn the_owner_is_not_asked_for_a_faster_server_while_we_send_slowly() {
     facts.last = None;
     let endpoint = facts.endpoint.as_mut().expect("an endpoint");
     endpoint.disabled = None;
-    endpoint.health.pace.start_gently();
+    facts.speed = Some(Speed { obstacle: Some(Obstacle::Held), ..PACED });
     let text = email(&filling, &facts).text;
     assert!(text.contains("We send slowly at first") && !text.contains("faster"), "{text}");
 }

@@ -1,0 +1,145 @@
+//! *Speed up deliveries*: the remedies that help a webhook that is behind. More lanes are set here, beside their price and
+//! the time that they save. The other remedies lead to their fields in the form.
+
+use std::sync::Arc;
+
+use askama::Template;
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::get;
+use recadero_api::endpoints::lag::{Lag, about};
+use recadero_api::endpoints::update::Patch;
+use recadero_api::request::conditional::IfMatch;
+use recadero_api::request::path::EndpointPath;
+use recadero_api::{Problem, Service};
+use recadero_core::reporting::remedies::{Obstacle, Remedy};
+
+use super::questions::endpoint_path;
+use crate::access::form::FormData;
+use crate::layout::flash::Flash;
+use crate::layout::page::{Breadcrumb, Page, show};
+use crate::texts::{Text, Texts};
+use crate::widgets::timestamp::duration;
+use crate::widgets::webhook_name::WebhookName;
+
+/// The fewest lanes that deliver the backlog within this time are preselected, because more may overload the receiver.
+const GOOD_ENOUGH_MS: u64 = 15 * 60_000;
+
+#[derive(Template)]
+#[template(path = "console/webhooks/speed_up.html")]
+struct SpeedUp {
+    page: Page,
+    breadcrumbs: Vec<Breadcrumb>,
+    texts: &'static Texts,
+    path: String,
+    /// How late events are, and why.
+    situation: String,
+    offers: Vec<Offer>,
+    lane_choices: Vec<LaneChoice>,
+    /// Whether all events are in order so far.
+    has_one_lane: bool,
+}
+
+/// A remedy in words.
+struct Offer {
+    remedy: Remedy,
+    heading: Text,
+    effect: Text,
+    button: Text,
+    /// The id of its field in the form of the webhook.
+    field: &'static str,
+}
+
+struct LaneChoice {
+    lanes: u16,
+    /// The time that the waiting events then take.
+    hint: String,
+    is_selected: bool,
+}
+
+pub fn routes() -> Router<Arc<Service>> {
+    Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/speed-up", get(offer).post(set_lanes))
+}
+
+async fn offer(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let forecast = service.forecast(&at.workspace, &endpoint).await?;
+    let lag = service.lag(&at.workspace, &endpoint, forecast).await;
+    // The link in an e-mail may be old. The overview says what the state is.
+    let Some(lag) = lag.filter(|lag| !lag.remedies.is_empty()) else {
+        return Ok(page.context.redirect(&endpoint_path(&at)));
+    };
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    let texts = page.texts;
+    let webhook = Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(&at)) };
+    Ok(show(&SpeedUp {
+        breadcrumbs: page.breadcrumbs(vec![webhook, Breadcrumb::current(texts.speed_up.title)]),
+        texts,
+        path: format!("{}{}", page.base(), endpoint_path(&at)),
+        situation: situation(texts, endpoint.backlog_events, &lag),
+        lane_choices: lane_choices(texts, &lag),
+        offers: lag.remedies.iter().map(|remedy| Offer::of(texts, *remedy)).collect(),
+        has_one_lane: endpoint.config.lanes == 1,
+        page,
+    }))
+}
+
+fn situation(texts: &Texts, waiting: u64, lag: &Lag) -> String {
+    let mut sentences = vec![(texts.speed_up.waiting)(waiting)];
+    if let Some(delay_ms) = lag.delay_ms {
+        sentences.push((texts.delay.late)(&duration(about(delay_ms))));
+    }
+    if lag.speed.chat_interval_us.is_some() {
+        sentences.push(texts.speed_up.chat_limit.to_owned());
+    } else if lag.speed.obstacle == Some(Obstacle::Refusals) {
+        sentences.push(texts.speed_up.refusals.to_owned());
+    }
+    sentences.join(" ")
+}
+
+fn lane_choices(texts: &Texts, lag: &Lag) -> Vec<LaneChoice> {
+    let present_ms = lag.delay_ms.unwrap_or_default();
+    let time_ms = |lanes| lag.speed.time_ms_with(lanes, present_ms);
+    let choices = lag.speed.lane_choices();
+    let selected = choices.iter().find(|lanes| time_ms(**lanes) <= GOOD_ENOUGH_MS).or(choices.last());
+    let choice = |lanes: &u16| LaneChoice {
+        lanes: *lanes,
+        hint: (texts.speed_up.saving)(&duration(about(time_ms(*lanes))), &duration(about(present_ms))),
+        is_selected: Some(lanes) == selected,
+    };
+    choices.iter().map(choice).collect()
+}
+
+async fn set_lanes(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    form: FormData,
+) -> Result<Response, Problem> {
+    // What is not a number becomes 0, which the service refuses.
+    let lanes = form.get("lanes").parse().unwrap_or(0);
+    let version = service.endpoint(&at.workspace, &at.endpoint).await?.config.version;
+    let patch = Patch { lanes: Some(lanes), ..Patch::default() };
+    service.update_endpoint(&at.workspace, &at.endpoint, &IfMatch::version(version), patch).await?;
+    Ok(Flash::success((page.texts.speed_up.lanes_set)(lanes)).redirect(&page, &endpoint_path(&at)))
+}
+
+impl Offer {
+    fn of(texts: &Texts, remedy: Remedy) -> Self {
+        let texts = &texts.speed_up;
+        let field = match remedy {
+            Remedy::Lanes => "lanes",
+            Remedy::Batches | Remedy::LargerBatches => "batch",
+            Remedy::HigherRate => "rate_events",
+            Remedy::FewerEvents => "events",
+        };
+        Self {
+            remedy,
+            heading: (texts.heading)(remedy),
+            effect: (texts.effect)(remedy),
+            button: (texts.button)(remedy),
+            field,
+        }
+    }
+}
