@@ -81,7 +81,7 @@ fn policy(profile: Profile, seed: u64) -> Policy {
             endpoints: 4,
             backlog_events,
             backlog_bytes,
-            backlog_age: 30 * MINUTE,
+            backlog_age: if profile == Profile::Delays { 6_000 * MINUTE } else { 30 * MINUTE },
             dropped_events: 6,
             dropped_retention: 20 * MINUTE,
             log_attempts: 10,
@@ -186,6 +186,9 @@ const CHAT_RESULTS: &[&str] = &["format: Slack", "Some(429)"];
 /// The same for a run with many 429s.
 const THROTTLED_RESULTS: &[&str] = &["pace: 1, delivered: 0", "pace: 4, delivered"];
 
+/// The same for a run in which events stay late.
+const DELAY_RESULTS: &[&str] = &["id: \"delayed-"];
+
 /// The same for a run with postponed lanes.
 const POSTPONEMENT_RESULTS: &[&str] = &["postponed Ok([true])", "postponed Ok([false])"];
 
@@ -256,6 +259,12 @@ async fn the_stores_agree_on_chat_channels() {
 #[tokio::test]
 async fn the_stores_agree_on_the_pace_of_receivers_that_answer_429() {
     assert_stores_agree(Run::new(Profile::Throttled, 790, OPS / 2), THROTTLED_RESULTS).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_warnings_of_delays() {
+    assert_stores_agree(Run::new(Profile::Delays, 820, OPS / 2), DELAY_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -69,6 +69,8 @@ pub struct Generator {
     profile: Profile,
     /// An endpoint whose number of lanes changes repeatedly, and how many changes remain.
     changing_lanes: Option<(WorkspaceId, EndpointId, usize)>,
+    /// A lane of a chat channel that mostly answers 429, and how many attempts remain.
+    busy_lane: Option<(LaneId, u32)>,
     last_number: u64,
     /// Whether owners often retry failed events at once. Only some seeds do, because it shortens the waits of lanes.
     retries_early: bool,
@@ -100,6 +102,7 @@ impl Generator {
             planned,
             profile,
             changing_lanes: None,
+            busy_lane: None,
             last_number: 0,
             retries_early: seed % 5 == 4,
             hands_over: seed % 10 == 2,
@@ -227,6 +230,9 @@ impl Generator {
                 ids.into_iter().collect(),
             ));
         }
+        if let Some(op) = self.stay_behind() {
+            return op;
+        }
         if self.profile == Profile::Borrowing && self.chance(40) {
             return Op::TakeBack(if self.chance(4) { u64::MAX } else { self.random.random_range(1..400) });
         }
@@ -308,6 +314,39 @@ impl Generator {
             }
             _ => self.on_endpoint(workspace, now_ms),
         }
+    }
+
+    /// Sometimes lets a chat channel stay busy for hours, with maintenance every few minutes.
+    fn stay_behind(&mut self) -> Option<Op> {
+        if self.profile != Profile::Delays {
+            return None;
+        }
+        if self.busy_lane.is_none() && self.chance(100) {
+            let lease = self.leases.iter().rfind(|lease| lease.config.format.is_chat());
+            self.busy_lane = lease.map(|lease| (lease.lane.clone(), 60));
+        }
+        let (lane, attempts) = self.busy_lane.take().filter(|(_, attempts)| *attempts > 0)?;
+        self.busy_lane = Some((lane.clone(), attempts - 1));
+        let partition = Partition::of(&lane.workspace, PARTITIONS);
+        let lease = self.leases.iter().rfind(|lease| lease.lane == lane).cloned();
+        self.leases.retain(|lease| lease.lane != lane);
+        // Planned operations run in reverse order.
+        self.planned.push(Op::Claim(vec![ClaimRequest::new(lane, Token(self.random.random()), None)]));
+        self.planned.push(Op::Notices(partition));
+        self.planned.push(Op::Maintain(partition));
+        let pass = Op::Pass(Duration::from_secs(self.random.random_range(50..320)));
+        let Some(lease) = lease else { return Some(pass) };
+        if self.chance(8) {
+            return Some(pass);
+        }
+        self.planned.push(pass);
+        let mut commit = self.commit_of(&lease);
+        commit.outcome = Outcome::Failed(FailureReason::Status);
+        commit.row = Arc::new(AttemptRow { outcome: commit.outcome, status: Some(429), ..(*commit.row).clone() });
+        commit.ended_ago = Duration::ZERO;
+        // This makes the attempt later than the last maintenance.
+        self.planned.push(Op::Commit(vec![commit]));
+        Some(Op::Pass(Duration::from_secs(1)))
     }
 
     fn on_endpoint(&mut self, workspace: WorkspaceId, now_ms: u64) -> Op {
@@ -598,7 +637,7 @@ impl Generator {
             35..65 if self.profile == Profile::Throttled => (Outcome::Delivered, Some(200)),
             0..15 => (Outcome::Failed(FailureReason::Timeout), None),
             15..22 => (Outcome::Failed(FailureReason::Auth), None),
-            22..35 if self.profile == Profile::Chat => (Outcome::Failed(FailureReason::Status), Some(429)),
+            22..35 if self.profile.has_chat() => (Outcome::Failed(FailureReason::Status), Some(429)),
             22..39 => (Outcome::Failed(FailureReason::Status), Some(500)),
             39..45 => (Outcome::Failed(FailureReason::Status), Some(404)),
             45..56 => (Outcome::Failed(FailureReason::Status), Some(503)),
@@ -697,7 +736,7 @@ impl Generator {
         let name = format!("name {}", self.random.random_range(0..3));
         let retention = Retention { deletes_payloads: self.chance(8), log_days: self.chance(2).then_some(1) };
         let (plan, locale, rate) =
-            ((*plan).to_owned(), "es".to_owned(), self.rate(if self.profile == Profile::Chat { 2 } else { 8 }));
+            ((*plan).to_owned(), "es".to_owned(), self.rate(if self.profile.has_chat() { 2 } else { 8 }));
         let record = Workspace { plan, name, notify: vec![], locale, rate, retention };
         self.planned.push(Op::Routing(workspace.clone()));
         Op::PutWorkspace(workspace, record)
@@ -731,7 +770,7 @@ impl Generator {
             past_urls: Vec::new(),
             conditions: Conditions::default(),
             timeout_seconds: None,
-            format: if self.profile == Profile::Chat {
+            format: if self.profile.has_chat() {
                 BodyFormat::ALL[self.random.random_range(0..4)]
             } else {
                 BodyFormat::Json

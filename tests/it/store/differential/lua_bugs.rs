@@ -44,6 +44,7 @@ const GROUPS: &[(&[Profile], &[Change])] = &[
     (&[Profile::ClockSteps], CLOCK_BUGS),
     (&[Profile::Chat], CHAT_BUGS),
     (&[Profile::Throttled], FOUND_PACE_BUGS),
+    (&[Profile::Delays], DELAY_BUGS),
     (&[Profile::Timeouts], TIMEOUT_BUGS),
     (&[Profile::Borrowing], BORROWING_BUGS),
     (&[Profile::Postponements], POSTPONEMENT_BUGS),
@@ -341,6 +342,13 @@ const FOUND_PACE_BUGS: &[Change] = &[
     ("if is_idle and Health.has_found_pace(health) then", "if false then"),
     ("Pace.lower_found(endpoint, throttling.halvings)", "Pace.lower_found(endpoint, 0)"),
     ("throttling.pause_ms + AFTER_PAUSE_MS", "0"),
+];
+
+/// Bugs that only a delay of hours shows.
+const DELAY_BUGS: &[Change] = &[
+    (" or elapsed_ms > DELAY_LOOK_MS_MAX", ""),
+    ("if not DelayWatch.is_sending(endpoint, since_ms) then", "if false then"),
+    ("stays_long and DropWarnings.may_warn(watch.warned_ms)", "stays_long"),
 ];
 
 /// Bugs that only timeouts of endpoints show.

@@ -25,6 +25,8 @@ pub enum Profile {
     Chat,
     /// Many receivers answer 429, and the error quota is high enough for their pace to be found.
     Throttled,
+    /// Like `Chat`. Events may wait for days, and some channels stay busy for hours.
+    Delays,
     /// Failures, rates and changes of endpoints are rare, so that many claims and commits take the fast path.
     Healthy,
     /// Like `Healthy`, with the journals of an archive.
@@ -35,7 +37,7 @@ pub enum Profile {
 
 impl Profile {
     /// A run can only be selected by name, or get fresh seeds, if its profile is listed here.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 16] = [
         Self::Plain,
         Self::Visits,
         Self::Batches,
@@ -48,6 +50,7 @@ impl Profile {
         Self::LongBacklogs,
         Self::Chat,
         Self::Throttled,
+        Self::Delays,
         Self::Healthy,
         Self::HealthyArchive,
         Self::Moves,
@@ -69,6 +72,7 @@ impl Profile {
             780..790 => Self::Chat,
             790..800 => Self::Throttled,
             800..810 => Self::Healthy,
+            820..830 => Self::Delays,
             830..850 => Self::Moves,
             850..860 => Self::LongBacklogs,
             860..900 => Self::Borrowing,
@@ -99,6 +103,10 @@ impl Profile {
 
     pub fn has_archive(self) -> bool {
         matches!(self, Self::Archive | Self::UnbatchedArchive | Self::HealthyArchive)
+    }
+
+    pub fn has_chat(self) -> bool {
+        matches!(self, Self::Chat | Self::Delays)
     }
 
     pub fn is_healthy(self) -> bool {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use recadero::store::lease::{NextStep, Pool};
+use recadero::store::lease::{Commit, NextStep, Pool};
 use recadero::store::records::{LANE_GENERATIONS_MAX, PutResult, ResendFrom};
 use recadero::store::restore::restore;
 use recadero_core::attempts::batch::BatchLimits;
@@ -195,7 +195,8 @@ async fn an_erasure_finds_the_events_on_both_sides_of_a_move(open: &Open) {
 
 async fn a_restored_event_comes_before_the_moved_ones_of_its_contact(open: &Open) {
     let fixture = backlog(open, 1, 6, 2).await;
-    fixture.fail_times("ep_a", 4).await;
+    let lease = fixture.lease(&lane_of("w", "ep_a", 1, 0)).await;
+    fixture.store.commit(&Commit { next: AfterFailure::Drop, ..fixture.commit_of(&lease, failed()) }).await.unwrap();
     assert_eq!(fixture.dropped_ids("ep_a").await, ["1"]);
     fixture.disable("ep_a").await;
     fixture.change_lanes("ep_a", 2).await;
