@@ -79,7 +79,8 @@ impl Simulation {
                     followed.extend(
                         page.events.iter().map(|it| TraceEvent::EventFollowed { event: it.event.id.to_string() }),
                     );
-                    followed.extend(page.gaps.iter().map(|_| TraceEvent::FollowerToldOfGap));
+                    followed
+                        .extend(page.lacks.iter().filter_map(|lack| lack.gap()).map(|_| TraceEvent::FollowerToldOfGap));
                     query.cursor = page.next;
                     if !page.has_more {
                         break;

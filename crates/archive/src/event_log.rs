@@ -15,6 +15,7 @@ use std::ops::Range;
 
 use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::store::StoreError;
+use recadero_core::store::archive::Lack;
 use recadero_core::store::event_log::{EventPage, EventQuery, LogCursor, LoggedEvent};
 use recadero_core::store::journal::{Gap, POSITIONS_PER_MS};
 use recadero_core::store::queued_event::QueuedEvent;
@@ -84,8 +85,9 @@ impl Archive {
         let next = listed.last.map(|(position, at_ms)| LogCursor { position, at_ms, has_caught_up: false });
         let passed =
             next.unwrap_or_default().at_ms..query.cursor.map_or(u64::MAX, |cursor| cursor.at_ms.saturating_add(1));
-        let page = page(&view, listed, passed).await?;
-        Ok(Some(EventPage { next, has_more: true, has_unread_records: true, ..page }))
+        let mut page = page(&view, listed, passed).await?;
+        page.lacks.push(Lack::Unreadable);
+        Ok(Some(EventPage { next, has_more: true, ..page }))
     }
 }
 
@@ -139,15 +141,16 @@ async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
     let began_ms = view.coverage.began_ms;
     if query.cursor.is_some() && passed.start < began_ms.min(passed.end) && began_ms <= next.at_ms {
         // The archive was off for some of this time, or was another one.
-        page.gaps.insert(0, Gap { since_ms: passed.start, until_ms: began_ms, records: 0 });
+        page.lacks.insert(0, Lack::Gap(Gap { since_ms: passed.start, until_ms: began_ms, records: 0 }));
     }
-    let has_expired = query.cursor.is_some() && since_ms < kept_since_ms.min(period.end);
-    if has_expired {
-        page.gaps.insert(0, Gap { since_ms, until_ms: kept_since_ms, records: 0 });
+    if query.cursor.is_some() && since_ms < kept_since_ms.min(period.end) {
+        page.lacks.insert(0, Lack::ExpiredUnread(Gap { since_ms, until_ms: kept_since_ms, records: 0 }));
     }
     // What the tail has no room for comes later too, so it is no gap.
-    let has_unread_records = !page.has_more && (awaited.is_some() || view.tail.is_cut_short());
-    Ok(EventPage { next: Some(next), has_expired, has_unread_records, ..page })
+    if !page.has_more && (awaited.is_some() || view.tail.is_cut_short()) {
+        page.lacks.push(Lack::Unreadable);
+    }
+    Ok(EventPage { next: Some(next), ..page })
 }
 
 /// The position up to which the view has every record. A file that is newer than the tail may be listed without its predecessor.
@@ -212,17 +215,9 @@ async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Res
 /// A page without its cursor. `passed` is the period that it has examined.
 async fn page(view: &View<'_>, listed: Listed, passed: Range<u64>) -> Result<EventPage> {
     let events = with_deliveries(view, listed.events, Breadth::Listed).await?;
-    let gaps = view.gaps(&passed).await?;
-    Ok(EventPage {
-        next: None,
-        has_more: listed.has_more,
-        has_stopped_early: listed.has_stopped_early,
-        has_unread_records: false,
-        events,
-        gaps,
-        has_expired: false,
-        kept_since_ms: view.kept_since_ms().max(view.coverage.began_ms),
-    })
+    let mut lacks: Vec<_> = view.gaps(&passed).await?.into_iter().map(Lack::Gap).collect();
+    lacks.push(Lack::Expired(0..view.kept_since_ms().max(view.coverage.began_ms)));
+    Ok(EventPage { next: None, has_more: listed.has_more, has_stopped_early: listed.has_stopped_early, events, lacks })
 }
 
 /// An id can return after the dedupe window. The latest event counts.

@@ -29,7 +29,9 @@ use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::ArchiveWork;
-use recadero_core::store::archive::{self, ArchivedAttempts, ArchivedEvent, AttemptQuery, Counted};
+use recadero_core::store::archive::{
+    self, ArchivedAttempts, ArchivedEvent, ArchivedSequence, AttemptQuery, Counted, Lack,
+};
 use recadero_core::store::event_log::{EventPage, EventQuery, LoggedEvent};
 use recadero_core::store::event_state::per_number;
 use recadero_core::store::history::{EventState, PastEvent};
@@ -112,7 +114,7 @@ impl archive::Archive for Archive {
         endpoint: &EndpointId,
         after: u64,
         limit: usize,
-    ) -> store::Result<(Vec<PastEvent>, bool)> {
+    ) -> store::Result<ArchivedSequence> {
         self.answer(workspace, |view| history(view, endpoint, after, limit)).await
     }
 
@@ -179,7 +181,7 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     keys.extend(queued.pop());
     let mut entries = view.scan_for(&keys).await?;
     let kept_since_ms = view.kept_since_ms().max(view.coverage.began_ms);
-    let mut found = ArchivedEvent { erased_ms: view.erased_ms, kept_since_ms, ..ArchivedEvent::default() };
+    let mut found = ArchivedEvent { erased_ms: view.erased_ms, ..ArchivedEvent::default() };
     for key in &keys {
         let Some(entry) = entries.get(key).await? else { continue };
         let Some(entry) = view.privacy.apply(entry)? else { continue };
@@ -198,8 +200,12 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     if found.event.is_none() && view.awaits_records_since(found.received_ms) {
         return Err(view.may_have_event());
     }
-    found.is_incomplete = view.skipped_periods.has_any_since(found.received_ms);
-    found.gaps = view.expected_gaps(&(found.received_ms..u64::MAX)).await?;
+    found.lacks.push(Lack::Expired(found.received_ms..kept_since_ms));
+    if view.skipped_periods.has_any_since(found.received_ms) {
+        found.lacks.push(Lack::Unreadable);
+    }
+    let gaps = view.expected_gaps(&(found.received_ms..u64::MAX)).await?;
+    found.lacks.extend(gaps.into_iter().map(Lack::Gap));
     Ok(found)
 }
 
@@ -215,7 +221,7 @@ async fn since_number<'a>(view: &View<'a>, endpoint: &EndpointId, after: u64) ->
     Ok(view.clone())
 }
 
-async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize) -> Result<(Vec<PastEvent>, bool)> {
+async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize) -> Result<ArchivedSequence> {
     let part = since_number(&view, endpoint, after).await?;
     let mut ends = part.scan(Key::ends(view.workspace, endpoint).above(after), 0..u64::MAX).await?;
     let mut events: Vec<PastEvent> = Vec::new();
@@ -233,5 +239,6 @@ async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize
         let decided = per_number(earlier.into_iter().chain([record]).collect());
         events.extend(decided.into_iter().filter(|event| event.state != EventState::Waiting));
     }
-    Ok((events, view.skipped_periods.has_any()))
+    let lacks = if view.skipped_periods.has_any() { vec![Lack::Unreadable] } else { Vec::new() };
+    Ok(ArchivedSequence { events, lacks })
 }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use recadero_core::store::StoreError;
+use recadero_core::store::archive::Lack;
 use recadero_core::store::journal::Gap;
 use recadero_core::store::scans::Progress;
 
@@ -119,6 +120,21 @@ impl Missing {
         missing
     }
 
+    /// What the archive says that it lacks.
+    pub(crate) fn of_archive(lacks: &[Lack]) -> Self {
+        let mut missing = Self::default();
+        for lack in lacks {
+            match lack {
+                Lack::Expired(period) => missing.add(period.clone(), Cause::Expired),
+                Lack::ExpiredUnread(gap) => missing.add_gaps([*gap], Cause::ExpiredUnread),
+                Lack::Gap(gap) => missing.add_gaps([*gap], Cause::Gap),
+                Lack::Unreadable => missing.add(ALL_TIME, Cause::Unreadable),
+                Lack::NotCounted => missing.add(ALL_TIME, Cause::NotSearched(Limit::Count)),
+            }
+        }
+        missing
+    }
+
     pub(crate) fn after_failure(error: StoreError) -> Self {
         Self { failure: Some(error), ..Self::of(ALL_TIME, Cause::Unreadable) }
     }
@@ -230,5 +246,10 @@ impl Missing {
     /// The last moment of which anything may be missing.
     pub fn until_ms(&self) -> Option<u64> {
         self.end_ms().checked_sub(1)
+    }
+
+    #[cfg(test)]
+    pub(crate) fn periods(&self) -> &[(Range<u64>, Cause)] {
+        &self.periods
     }
 }

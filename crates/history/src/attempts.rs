@@ -5,12 +5,13 @@ use std::cmp::Reverse;
 use async_trait::async_trait;
 use recadero_core::ids::EventId;
 use recadero_core::store;
-use recadero_core::store::archive::AttemptQuery;
+use recadero_core::store::archive::{AttemptQuery, Lack};
 use recadero_core::store::records::{Attempt, Endpoint};
 
 use crate::extent::start_of_log_ms;
+use crate::merge::BySource;
 use crate::reader::{Archived, Kind, Question, Source, Stored};
-use crate::{Answer, Cause, Error, Filter, Reader};
+use crate::{Answer, Cause, Error, Filter, Missing, Reader};
 
 impl Reader<'_> {
     /// Returns at most `limit` matching rows with numbers below `before`, of any age. It examines a bounded number, so it
@@ -22,22 +23,42 @@ impl Reader<'_> {
         before: Option<u64>,
         limit: usize,
     ) -> Result<Answer<Attempt>, Error> {
-        let mut page = self.ask(&Attempts { endpoint, filter, before, limit }).await?.unless_empty_by_failure()?;
-        page.rows.retain(|row| Some(row.number) >= page.next);
-        page.has_stopped_early = page.next.is_some() && page.rows.len() < limit;
-        if let Some(next) = page.rows.get(limit).map(|row| row.number) {
-            // The next page begins below a number, so rows that share one stay together.
-            let lowest = if page.rows[0].number > next { next + 1 } else { next };
-            page.rows.retain(|row| row.number >= lowest);
-            page.next = page.rows.last().map(|row| row.number);
-        } else if page.missing.require_finished().is_err() {
-            page.next = page.rows.last().map(|row| row.number).filter(|number| *number > 1);
-        }
-        Ok(page)
+        let found = self.ask(&Attempts { endpoint, filter, before, limit }).await?.unless_empty_by_failure()?;
+        Ok(cut_to_page(found, limit))
     }
 }
 
-pub(crate) struct Attempts<'q> {
+/// Makes one list of attempts, newest first. A number can repeat after lost writes, so an attempt is known by its number and its
+/// time. Of two rows for one attempt, the store's counts, unless it is only a summary.
+pub(crate) fn unite(rows: BySource<Vec<Attempt>>) -> Vec<Attempt> {
+    let BySource { stored, archived } = rows;
+    // The sort is stable, so the row that was recorded last stays in front of its duplicates.
+    let mut rows: Vec<_> = stored.into_iter().rev().chain(archived.into_iter().rev()).collect();
+    rows.sort_by_key(|attempt| (Reverse((attempt.number, attempt.at_ms)), attempt.row.is_summary()));
+    rows.dedup_by_key(|attempt| (attempt.number, attempt.at_ms));
+    rows
+}
+
+/// Leaves the rows of one page, and says where the next one begins.
+pub(crate) fn cut_to_page(mut page: Answer<Attempt>, limit: usize) -> Answer<Attempt> {
+    if let Some(examined_until) = page.next {
+        // The store's rows below this number belong to a later page, because the archive may have others between them.
+        page.rows.retain(|row| row.number >= examined_until);
+        page.has_stopped_early = page.rows.len() < limit;
+    }
+    if let Some(next) = page.rows.get(limit).map(|row| row.number) {
+        // The next page begins below a number, so rows that share one stay together.
+        let lowest = if page.rows[0].number > next { next + 1 } else { next };
+        page.rows.retain(|row| row.number >= lowest);
+        page.next = page.rows.last().map(|row| row.number);
+    } else if page.missing.require_finished().is_err() {
+        // The archive may have older rows when it answers again.
+        page.next = page.rows.last().map(|row| row.number).filter(|number| *number > 1);
+    }
+    page
+}
+
+struct Attempts<'q> {
     endpoint: &'q Endpoint,
     filter: &'q Filter<'q>,
     before: Option<u64>,
@@ -58,14 +79,10 @@ impl Attempts<'_> {
 impl Question for Attempts<'_> {
     type Row = Attempt;
     type Cursor = u64;
-    const ORDER: [Kind; 2] = [Kind::Store, Kind::Archive];
+    const ASKED_FIRST: Kind = Kind::Store;
 
-    /// The archive has the whole row where the store has kept a summary. A number can repeat after lost writes.
-    fn unite(mut rows: Vec<Attempt>) -> Vec<Attempt> {
-        rows.reverse();
-        rows.sort_by_key(|attempt| (Reverse((attempt.number, attempt.at_ms)), attempt.row.is_summary()));
-        rows.dedup_by_key(|attempt| (attempt.number, attempt.at_ms));
-        rows
+    fn unite(rows: BySource<Vec<Attempt>>) -> Vec<Attempt> {
+        unite(rows)
     }
 }
 
@@ -97,19 +114,26 @@ impl<'q> Source<Attempts<'q>> for Archived<'_> {
             matches: &|attempt| filter.matches(attempt),
             limit: limit + 1,
         };
-        let mut found = self.1.attempts(self.0.workspace, &endpoint.id, &query).await?;
-        found.gaps.retain(|gap| gap.until_ms >= start_of_log_ms(endpoint));
-        if !found.gaps.is_empty() {
+        let found = self.1.attempts(self.0.workspace, &endpoint.id, &query).await?;
+        let mut lacks = found.lacks;
+        remove_gaps_before(&mut lacks, start_of_log_ms(endpoint));
+        if lacks.iter().any(|lack| lack.gap().is_some()) {
             // Consecutive numbers show that a gap has cost this page no row, unless it may have had the newest ones.
-            let rows = Attempts::unite([&found.rows[..], &known.rows].concat());
-            let has_newest = filter.matches_all() && (before.is_some() || !known.rows.is_empty());
+            let rows = unite(BySource { stored: known.rows.clone(), archived: found.rows.clone() });
             if question.is_unbroken(&rows) {
-                found.gaps.retain(|gap| !has_newest && gap.until_ms >= rows[0].at_ms);
+                let has_newest = filter.matches_all() && (before.is_some() || !known.rows.is_empty());
+                if has_newest {
+                    lacks.retain(|lack| lack.gap().is_none());
+                } else {
+                    remove_gaps_before(&mut lacks, rows[0].at_ms);
+                }
             }
         }
-        let mut missing = self.expired_since(query.period.start).await?;
-        missing.add_gaps(found.gaps, Cause::Gap);
-        missing.add_if(found.is_incomplete, Cause::Unreadable);
-        Ok(Answer { next: found.examined_until, ..Answer::new(found.rows, missing) })
+        lacks.push(Lack::Expired(query.period.start..self.extent().await?.since_ms));
+        Ok(Answer { next: found.examined_until, ..Answer::new(found.rows, Missing::of_archive(&lacks)) })
     }
+}
+
+fn remove_gaps_before(lacks: &mut Vec<Lack>, at_ms: u64) {
+    lacks.retain(|lack| lack.gap().is_none_or(|gap| gap.until_ms >= at_ms));
 }

@@ -1,9 +1,11 @@
 //! One event at one endpoint: its state, its attempts and its payload.
+//!
+//! Each source has one set of [`Records`] instead of rows, so this question does not go through the merge. The archive is asked
+//! first. It answers alone if it has the payload, the state, and all records since the event arrived.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, EventId, EventType};
 use recadero_core::store;
 use recadero_core::store::archive::ArchivedEvent;
@@ -15,8 +17,9 @@ use recadero_core::store::records::{Attempt, ResendFrom};
 use recadero_core::store::scans::Lookup;
 
 use crate::answer::ALL_TIME;
-use crate::attempts::Attempts;
-use crate::reader::{Archived, Kind, Question, Source, Stored};
+use crate::attempts::unite;
+use crate::merge::BySource;
+use crate::reader::{Stored, within};
 use crate::{Answer, Cause, Error, FRONT, Limit, Missing, Reader, Records};
 
 /// The maximum number of attempts that are returned for one event.
@@ -41,7 +44,7 @@ impl Reader<'_> {
     pub async fn event(&self, endpoint: &EndpointId, id: &EventId) -> Result<Answer<EventRecord>, Error> {
         // The queue comes first: an event that leaves it meanwhile is then in the log.
         let lookup = self.look_up(endpoint, id).await?;
-        let (mut records, mut missing) = self.records(endpoint, id, lookup.clone().found()).await?;
+        let (mut records, mut missing) = self.records(endpoint, id, lookup.clone().found(), None).await?;
         if let Lookup::Unfinished(progress) = lookup {
             missing.add(ALL_TIME, Cause::NotSearched(Limit::Backlog(progress)));
         }
@@ -71,7 +74,7 @@ impl Reader<'_> {
     /// Where the store may have that payload. Nowhere if it only has earlier events with the id.
     ///
     /// A resend must work while the archive is unavailable, so it can then send such an earlier event.
-    pub async fn stored_resend(mut self, endpoint: &EndpointId, id: &EventId) -> store::Result<Vec<ResendFrom>> {
+    pub async fn stored_resend(&self, endpoint: &EndpointId, id: &EventId) -> store::Result<Vec<ResendFrom>> {
         let mut places = vec![ResendFrom::Kept, ResendFrom::Dropped];
         let located = self.look_in(endpoint, id, FRONT).await?.found();
         let Some(found @ LocatedEvent { place: None, .. }) = located else { return Ok(places) };
@@ -79,8 +82,8 @@ impl Reader<'_> {
         if stored.has_single_payload() && self.parts.archive.is_none() {
             return Ok(places);
         }
-        self.archive_time_max = RESEND_CHECK_TIME_MAX;
-        let shown = self.records(endpoint, id, stored.located).await?.0.payload();
+        let (records, _) = self.records(endpoint, id, stored.located, Some(RESEND_CHECK_TIME_MAX)).await?;
+        let shown = records.payload();
         places.clear();
         for (place, event) in [(ResendFrom::Dropped, stored.listed_payload), (ResendFrom::Kept, Some(found.event))] {
             if event.zip(shown.as_ref()).is_some_and(|(event, shown)| event.body == shown.event.body) {
@@ -93,84 +96,84 @@ impl Reader<'_> {
     /// The request that resends that payload, if the archive has it.
     pub async fn archived_resend(&self, endpoint: &EndpointId, id: &EventId) -> Result<Option<ArchivedResend>, Error> {
         let located = self.look_in(endpoint, id, FRONT).await?.found();
-        let (Records { archived, .. }, missing) = self.records(endpoint, id, located).await?;
+        let (Records { archived, .. }, missing) = self.records(endpoint, id, located, None).await?;
         let Some(event) = archived.event else { return missing.require_finished().map(|()| None) };
         Ok(Some(ArchivedResend { events: vec![event], erased_ms: archived.erased_ms, replay: None }))
     }
 
+    /// The records of both sources. After `archive_time_max`, the archive counts as unreadable.
     async fn records(
         &self,
         endpoint: &EndpointId,
         id: &EventId,
         located: Option<LocatedEvent>,
+        archive_time_max: Option<Duration>,
     ) -> store::Result<(Records, Missing)> {
-        let mut answer = self.ask(&Event { endpoint, id, located: &located }).await?;
-        let mut records = Records { located, ..answer.rows.pop().unwrap_or_default() };
+        let archived = match self.parts.archive {
+            Some(archive) => Some(within(archive_time_max, archive.event(self.workspace, endpoint, id)).await),
+            None => None,
+        };
+        let (mut records, missing) = match archived {
+            None => self.stored_records(endpoint, id, located).await?,
+            Some(Err(error)) => {
+                let (stored, stored_missing) = self.stored_records(endpoint, id, located).await?;
+                (stored, Missing::after_failure(error).in_both(stored_missing))
+            }
+            Some(Ok(archived)) if covers_alone(&archived) => (of_archive_alone(archived, located), Missing::default()),
+            Some(Ok(archived)) => {
+                let (stored, stored_missing) = self.stored_records(endpoint, id, located).await?;
+                let missing = Missing::of_archive(&archived.lacks).in_both(stored_missing);
+                (join(stored, archived), missing)
+            }
+        };
         // After lost writes, later attempts can have lower numbers than those that only the archive has.
         let is_in_order = records.attempts.is_sorted_by_key(|attempt| Reverse(attempt.at_ms));
         if !is_in_order && Stored(self).writes_lost_ms().await.is_some() {
             records.attempts.sort_by_key(|attempt| Reverse(attempt.at_ms));
         }
         self.complete(endpoint, id, &mut records).await?;
-        Ok((records, answer.missing))
+        Ok((records, missing))
     }
-}
 
-struct Event<'q> {
-    endpoint: &'q EndpointId,
-    id: &'q EventId,
-    located: &'q Option<LocatedEvent>,
-}
-
-impl Question for Event<'_> {
-    type Row = Records;
-    type Cursor = u64;
-    const ORDER: [Kind; 2] = [Kind::Archive, Kind::Store];
-
-    fn unite(rows: Vec<Records>) -> Vec<Records> {
-        Vec::from_iter(rows.into_iter().reduce(|mut stored, Records { archived, attempts, .. }| {
-            if !stored.has_later_than(&archived) {
-                stored.archived = archived;
-            }
-            // A row that only the archive has shows that the store's log is not whole up to then.
-            let is_stored = |row: &Attempt| stored.attempts.iter().any(|own| own.at_ms == row.at_ms);
-            let lacking_ms = attempts.iter().filter(|row| !is_stored(row)).map(|row| row.at_ms).max();
-            stored.missing_until_ms = stored.missing_until_ms.max(lacking_ms);
-            Records { attempts: Attempts::unite([attempts, stored.attempts].concat()), ..stored }
-        }))
-    }
-}
-
-#[async_trait]
-impl<'q> Source<Event<'q>> for Archived<'_> {
-    async fn read(&self, question: &Event<'q>, _: &Answer<Records>) -> store::Result<Answer<Records>> {
-        let mut archived = self.1.event(self.0.workspace, question.endpoint, question.id).await?;
-        let missing = missing_of(&archived);
-        let covers_alone = missing.until_ms().is_none() && archived.event.is_some() && archived.state.is_some();
-        let attempts = Attempts::unite(std::mem::take(&mut archived.attempts));
-        Ok(Answer { covers_alone, ..Answer::new(vec![Records { attempts, archived, ..Records::default() }], missing) })
-    }
-}
-
-#[async_trait]
-impl<'q> Source<Event<'q>> for Stored<'_> {
-    async fn read(&self, question: &Event<'q>, _: &Answer<Records>) -> store::Result<Answer<Records>> {
-        let log = self.0.whole_log(question.endpoint, &|attempt| attempt.row.event_id == *question.id).await?;
+    async fn stored_records(
+        &self,
+        endpoint: &EndpointId,
+        id: &EventId,
+        located: Option<LocatedEvent>,
+    ) -> store::Result<(Records, Missing)> {
+        let log = self.whole_log(endpoint, &|attempt| attempt.row.event_id == *id).await?;
         let missing_until_ms = log.missing.until_ms();
         let missing = if log.rows.is_empty() {
             Missing::of(ALL_TIME, Cause::NotKept)
         } else {
-            self.with_lost_writes(&log.missing).await
+            Stored(self).with_lost_writes(&log.missing).await
         };
-        let payloads = self.0.payloads(question.endpoint, question.located.clone()).await?;
-        Ok(Answer::new(vec![Records { attempts: log.rows, missing_until_ms, ..payloads }], missing))
+        let payloads = self.payloads(endpoint, located).await?;
+        Ok((Records { attempts: log.rows, missing_until_ms, ..payloads }, missing))
     }
 }
 
-/// What the archive lacks of the time since an event arrived, or of all time if it does not know the event.
-pub(crate) fn missing_of(archived: &ArchivedEvent) -> Missing {
-    let mut missing = Missing::of(archived.received_ms..archived.kept_since_ms, Cause::Expired);
-    missing.add_gaps(archived.gaps.iter().copied(), Cause::Gap);
-    missing.add_if(archived.is_incomplete, Cause::Unreadable);
-    missing
+fn covers_alone(archived: &ArchivedEvent) -> bool {
+    let lacks_nothing = Missing::of_archive(&archived.lacks).until_ms().is_none();
+    lacks_nothing && archived.event.is_some() && archived.state.is_some()
+}
+
+/// The records if the store's log is not needed. Only the store knows the event's place in the queue.
+fn of_archive_alone(mut archived: ArchivedEvent, located: Option<LocatedEvent>) -> Records {
+    let attempts = unite(BySource { stored: Vec::new(), archived: std::mem::take(&mut archived.attempts) });
+    Records { attempts, located, archived, ..Records::default() }
+}
+
+/// Adds the archive's records to those of the store.
+fn join(mut stored: Records, mut archived: ArchivedEvent) -> Records {
+    let archived_attempts = std::mem::take(&mut archived.attempts);
+    if !stored.has_later_than(&archived) {
+        stored.archived = archived;
+    }
+    // A row that only the archive has shows that the store's log is not whole up to then.
+    let is_stored = |row: &Attempt| stored.attempts.iter().any(|own| own.at_ms == row.at_ms);
+    let lacking_ms = archived_attempts.iter().filter(|row| !is_stored(row)).map(|row| row.at_ms).max();
+    stored.missing_until_ms = stored.missing_until_ms.max(lacking_ms);
+    stored.attempts = unite(BySource { stored: stored.attempts, archived: archived_attempts });
+    stored
 }

@@ -34,12 +34,10 @@ impl Reader<'_> {
         let Some(archive) = self.parts.archive else { return Ok(Events::default()) };
         let mut page = archive.logged_events(self.workspace, query).await?;
         self.add_states(&mut page.events).await;
-        let mut missing = Missing::of(0..page.kept_since_ms, Cause::Expired);
+        let mut missing = Missing::of_archive(&page.lacks);
         // A damaged file within the page's period is one of its gaps. A later one may have states of its events.
-        let may_lack_states = page.gaps.is_empty() && page.events.iter().any(|event| event.is_incomplete);
-        missing.add_if(page.has_unread_records || may_lack_states, Cause::Unreadable);
-        missing.add_gaps(page.gaps.drain(..usize::from(page.has_expired)), Cause::ExpiredUnread);
-        missing.add_gaps(page.gaps, Cause::Gap);
+        let may_lack_states = missing.gaps().is_empty() && page.events.iter().any(|event| event.is_incomplete);
+        missing.add_if(may_lack_states, Cause::Unreadable);
         let answer = Answer { next: page.next, ..Answer::new(page.events, missing) };
         Ok(Answer { has_stopped_early: page.has_stopped_early, has_caught_up: !page.has_more, ..answer })
     }

@@ -2,22 +2,16 @@
 
 use std::time::Duration;
 
-use futures_util::future::{join, try_join};
+use futures_util::future::join;
 use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::history::LogReach;
 use recadero_core::store::journal::Gap;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::{Result, Store, StoreError};
-use tokio::time::timeout;
 
-use crate::answer::ALL_TIME;
 use crate::reader::{Archived, Stored};
 use crate::{Cause, Missing, Reader};
-
-/// How long the reach of a log waits for the storage. The rows that come with it may all be from the store.
-const REACH_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// What the archive keeps of a workspace. The store knows this, even while the archive's storage is unavailable.
 #[derive(Clone, Copy)]
@@ -32,7 +26,7 @@ pub struct Extent {
     pub now_ms: u64,
     pub(crate) has_payloads: bool,
     /// When the store has last lost writes that the archive can still have.
-    writes_lost_ms: Option<u64>,
+    pub(crate) writes_lost_ms: Option<u64>,
 }
 
 impl Extent {
@@ -57,16 +51,20 @@ impl Extent {
         Ok(extent.with_gap(status.last_gap_for(id)))
     }
 
-    /// What the archive lacks. Of its gaps, this has only the latest.
-    pub(crate) fn missing(&self) -> Missing {
-        let mut missing = Missing::of(0..self.since_ms, Cause::Expired);
-        missing.add_gaps(self.gap, Cause::Gap);
-        missing
+    /// The archive lacks nothing from this time on.
+    pub(crate) fn complete_since_ms(&self) -> u64 {
+        self.gap.map_or(self.since_ms, |gap| gap.until_ms.saturating_add(1))
     }
 
-    fn with_gap(self, gap: Option<Gap>) -> Self {
-        let later = gap.filter(|gap| gap.until_ms >= self.gap.map_or(self.since_ms, |known| known.until_ms));
-        Self { gap: later.map(|gap| Gap { since_ms: gap.since_ms.max(self.since_ms), ..gap }).or(self.gap), ..self }
+    /// Takes a gap in place of the known one if it is later. Its part before `since_ms` is left out.
+    pub(crate) fn with_gap(self, gap: Option<Gap>) -> Self {
+        let known_until_ms = self.gap.map_or(self.since_ms, |known| known.until_ms);
+        match gap {
+            Some(gap) if gap.until_ms >= known_until_ms => {
+                Self { gap: Some(Gap { since_ms: gap.since_ms.max(self.since_ms), ..gap }), ..self }
+            }
+            _ => self,
+        }
     }
 }
 
@@ -75,29 +73,6 @@ impl Reader<'_> {
     pub async fn extent(&self) -> Result<Option<Extent>> {
         let Some(archive) = self.parts.archive else { return Ok(None) };
         Archived(self, archive).extent().await.map(Some)
-    }
-
-    /// How far back an endpoint's log reaches, and the archive's part in that.
-    pub async fn reach(&self, endpoint: &Endpoint) -> Result<(LogReach, Option<Extent>)> {
-        let (mut log, extent) =
-            try_join(self.parts.store.log_reach(self.workspace, &endpoint.id), self.extent()).await?;
-        let Some((archive, mut extent)) = self.parts.archive.zip(extent) else { return Ok((log, None)) };
-        let mut archived = Missing::default();
-        match timeout(REACH_TIME_MAX, archive.last_hole(self.workspace)).await {
-            Ok(Ok(hole)) => extent = extent.with_gap(hole),
-            // Not `Unreadable`, which would count against the store's log too.
-            _ => archived.add(0..extent.until_ms, Cause::NotKept),
-        }
-        let created_ms = start_of_log_ms(endpoint);
-        let is_young = created_ms + millis(self.parts.policy.limits.log_age) > self.parts.now_ms;
-        let never_had_rows = log == LogReach::default() && is_young && extent.writes_lost_ms.is_none();
-        if !never_had_rows {
-            archived.add(0..extent.missing().end_ms().max(created_ms), Cause::NotKept);
-            let stored = Missing::of(log.complete_since_ms.map_or(ALL_TIME, |since_ms| 0..since_ms), Cause::NotKept);
-            log.complete_since_ms = Some(stored.in_both(archived).end_ms());
-            log.oldest_ms = log.oldest_ms.into_iter().chain([extent.since_ms.max(created_ms)]).min();
-        }
-        Ok((log, Some(extent)))
     }
 }
 

@@ -8,24 +8,29 @@
 //!
 //! - An [`Answer`] has rows, the periods that may be [`Missing`], and where the reading stopped. Each period has a [`Cause`].
 //!   Whatever is said about completeness is derived from these periods.
-//! - The store and the archive are sources with one interface. A [`Reader`] asks those that the installation has, the cheaper
-//!   one first. If a source covers a question alone, the other is not read.
+//! - The store and the archive are the sources. A [`Reader`] asks those that the installation has, the cheaper one first. If a
+//!   source covers a question alone, the other is not read.
 //! - The merge takes the union of the rows. A period is missing only if every source lacks it.
 //! - What cannot be read is always reported, because nobody knows what it has. If the archive fails, the answer has what the
 //!   store has. If that is nothing, it is an error, so that nobody takes it for the truth.
 //! - Sources only collect facts. [`decide`](recadero_core::store::event_state::decide) turns them into an event's state.
 //!
-//! Each question has a module, with what both sources do for it:
+//! Each question has a module, with what both sources do for it. Those that ask for a list of rows go through the merge:
 //!
 //! | question | asked first | which covers it alone if |
 //! |---|---|---|
 //! | [`Reader::attempts`] | store | it has an unfiltered page of consecutive, whole rows |
 //! | [`Reader::sequence`] | store | it has every number of the page |
-//! | [`Reader::event`] | archive | it has the payload, the state, and all records since the event arrived |
 //! | [`Reader::search`] | archive | it finds an event, or has more to search |
-//! | [`Reader::plan_replay`] | store | never |
 //!
-//! [`Reader::reach`] and [`Lost`] need no rows, and only the archive has a [log of all events](Reader::events).
+//! The others have rules of their own:
+//!
+//! | question | rule |
+//! |---|---|
+//! | [`Reader::event`] | joins the [`Records`] of both sources |
+//! | [`Reader::plan_replay`] | chooses between a plan from each source |
+//! | [`Reader::reach`], [`Lost`] | compare times with the archive's [`Extent`] |
+//! | [`Reader::events`] | only the archive has a log of all events |
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 #![allow(missing_docs, reason = "this crate is no part of the library, and most fields' names say it")]
@@ -38,6 +43,8 @@ mod extent;
 mod filter;
 mod lookup;
 mod lost;
+mod merge;
+mod reach;
 mod reader;
 mod records;
 mod replay;
@@ -45,6 +52,8 @@ mod search;
 mod sequence;
 mod speed;
 mod stored;
+#[cfg(test)]
+mod tests;
 
 pub use self::answer::{Answer, Cause, Error, Limit, Missing};
 pub use self::event::EventRecord;
@@ -54,6 +63,6 @@ pub use self::filter::{DroppedFilter, Filter, StatusFilter};
 pub use self::lookup::FRONT;
 pub use self::lost::Lost;
 pub use self::reader::{Parts, Reader};
-pub use self::records::Records;
+pub use self::records::{MissingAttempts, Records};
 pub use self::replay::{FurtherBack, ReplayPlan, count_among};
 pub use self::speed::read_speed;

@@ -10,8 +10,7 @@ use recadero_core::store;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::scans::{Lookup, Progress, Scope};
 
-use crate::event::missing_of;
-use crate::{Error, Reader};
+use crate::{Error, Missing, Reader};
 
 /// The part of a backlog that needs no scan.
 pub const FRONT: Scope = Scope::Within(Duration::ZERO);
@@ -58,7 +57,7 @@ impl Reader<'_> {
             }
             // An event with this id can only wait unnoticed if it arrived at a time that the archive lacks.
             let oldest_ms = self.parts.store.endpoint(self.workspace, endpoint).await?.and_then(|it| it.oldest_ms);
-            if oldest_ms.is_none_or(|oldest_ms| missing_of(&archived).end_ms() <= oldest_ms) {
+            if oldest_ms.is_none_or(|oldest_ms| Missing::of_archive(&archived.lacks).end_ms() <= oldest_ms) {
                 return Ok(Lookup::Absent);
             }
         }

@@ -8,8 +8,7 @@ use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_core::store::{Result, Store, StoreError};
 
-use crate::answer::ALL_TIME;
-use crate::{Cause, Extent, Missing};
+use crate::Extent;
 
 /// A loss, and what the archive has of it.
 pub struct Lost {
@@ -23,6 +22,16 @@ pub struct Lost {
     pub since_ms: u64,
 }
 
+/// Which of a workspace's payloads the archive has.
+#[derive(Clone, Copy)]
+pub(crate) enum Payloads {
+    /// There is no archive, or the workspace does not keep payloads.
+    NotKept,
+    Kept(Extent),
+    /// The journal is damaged, and does not say.
+    Unknown,
+}
+
 impl Lost {
     pub async fn read(
         store: &dyn Store,
@@ -31,20 +40,34 @@ impl Lost {
         endpoint: &Endpoint,
         loss: Loss,
     ) -> Result<Self> {
-        let since_ms = loss.received_since_ms(endpoint.config.created_ms);
-        let mut missing = Missing::of(ALL_TIME, Cause::NotKept);
-        if policy.archive.is_some() && store.journal().is_some() {
+        let has_archive = policy.archive.is_some() && store.journal().is_some();
+        let payloads = if has_archive {
             match Extent::read(store, policy, workspace).await {
-                Ok(extent) if extent.has_payloads => missing = extent.missing(),
-                Ok(_) => {}
+                Ok(extent) if extent.has_payloads => Payloads::Kept(extent),
+                Ok(_) => Payloads::NotKept,
                 // A damaged journal must not hide the endpoint, or hold up its e-mails.
-                Err(error @ StoreError::Refused(_)) => missing = Missing::after_failure(error),
+                Err(StoreError::Refused(_)) => Payloads::Unknown,
                 Err(error) => return Err(error),
             }
+        } else {
+            Payloads::NotKept
+        };
+        Ok(Self::new(loss, endpoint.config.created_ms, payloads))
+    }
+
+    /// The loss of an endpoint that was created at `created_ms`.
+    pub(crate) fn new(loss: Loss, created_ms: u64, payloads: Payloads) -> Self {
+        let since_ms = loss.received_since_ms(created_ms);
+        match payloads {
+            Payloads::Kept(extent) if extent.since_ms <= loss.last_ms => {
+                let is_archive_incomplete = since_ms < extent.complete_since_ms();
+                Self { loss, is_archived: true, is_archive_incomplete, since_ms }
+            }
+            Payloads::Unknown => Self { loss, is_archived: true, is_archive_incomplete: true, since_ms },
+            Payloads::Kept(_) | Payloads::NotKept => {
+                Self { loss, is_archived: false, is_archive_incomplete: false, since_ms }
+            }
         }
-        let is_archived = !missing.has(Cause::NotKept) && missing.kept_since_ms() <= Some(loss.last_ms);
-        let is_archive_incomplete = is_archived && since_ms < missing.end_ms();
-        Ok(Self { loss, is_archived, is_archive_incomplete, since_ms })
     }
 
     /// How many of the events the receiver may still lack after the endpoint's last replay.

@@ -1,4 +1,4 @@
-//! The sources, their interface, and the merge of their answers.
+//! The two sources, and how a question for rows is put to them.
 
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use recadero_core::store::{Result, Store, StoreError};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
+use crate::merge::{BySource, merge};
 use crate::{Answer, Extent, Missing};
 
 /// What a reader is made of.
@@ -32,19 +33,18 @@ pub struct Reader<'a> {
     pub(crate) parts: Parts<'a>,
     pub(crate) workspace: &'a WorkspaceId,
     pub(crate) extent: OnceCell<Extent>,
-    /// After this time, the archive counts as unreadable. It also has a limit of its own.
-    pub(crate) archive_time_max: Duration,
 }
 
+/// A question to which each source answers with a list of rows, and whose whole answer is their union.
 pub(crate) trait Question: Sync {
     type Row: Send + Sync;
     type Cursor: Copy + Send + Sync;
-    const ORDER: [Kind; 2];
 
-    /// Makes one list of the rows of both sources. Those of the source that was asked last come first.
-    fn unite(rows: Vec<Self::Row>) -> Vec<Self::Row> {
-        rows
-    }
+    /// The source that is cheaper for this question.
+    const ASKED_FIRST: Kind;
+
+    /// Makes one list of the rows of both sources.
+    fn unite(rows: BySource<Vec<Self::Row>>) -> Vec<Self::Row>;
 }
 
 pub(crate) type AnswerTo<Q> = Answer<<Q as Question>::Row, <Q as Question>::Cursor>;
@@ -65,41 +65,49 @@ pub(crate) struct Archived<'a>(pub &'a Reader<'a>, pub &'a dyn Archive);
 
 impl<'a> Reader<'a> {
     pub fn new(parts: Parts<'a>, workspace: &'a WorkspaceId) -> Self {
-        Self { parts, workspace, extent: OnceCell::new(), archive_time_max: Duration::MAX }
+        Self { parts, workspace, extent: OnceCell::new() }
     }
 
-    /// Asks the sources in the question's order, and merges their answers.
+    /// Asks one source, and then the other unless the first covers the question alone. A failure of the store is an error.
+    /// One of the archive is a part of the answer.
     pub(crate) async fn ask<Q: Question>(&self, question: &Q) -> Result<AnswerTo<Q>>
     where
         for<'s> Stored<'s>: Source<Q>,
         for<'s> Archived<'s>: Source<Q>,
     {
-        let mut known = Answer::default();
-        let mut is_first = true;
-        for kind in Q::ORDER {
-            let answer = match (kind, self.parts.archive) {
-                (Kind::Store, _) => Stored(self).read(question, &known).await?,
-                (Kind::Archive, None) => continue,
-                (Kind::Archive, Some(archive)) => {
-                    // The archive reports its own failures to the operator.
-                    timeout(self.archive_time_max, Archived(self, archive).read(question, &known))
-                        .await
-                        .unwrap_or_else(|_| Err(StoreError::Unavailable("the archive is too slow".to_owned())))
-                        .unwrap_or_else(|error| Answer::new(Vec::new(), Missing::after_failure(error)))
+        let nothing = Answer::default();
+        let store = Stored(self);
+        let Some(archive) = self.parts.archive else { return store.read(question, &nothing).await };
+        let archive = Archived(self, archive);
+        // The archive reports its own failures to the operator.
+        let unreadable = |error| Answer::new(Vec::new(), Missing::after_failure(error));
+        let answers = match Q::ASKED_FIRST {
+            Kind::Store => {
+                let stored = store.read(question, &nothing).await?;
+                if stored.covers_alone {
+                    return Ok(stored);
                 }
-            };
-            known = if is_first { answer } else { merge::<Q>(known, answer) };
-            is_first = false;
-            if known.covers_alone {
-                break;
+                let archived = archive.read(question, &stored).await.unwrap_or_else(unreadable);
+                BySource { stored, archived }
             }
-        }
-        Ok(known)
+            Kind::Archive => {
+                let archived = archive.read(question, &nothing).await.unwrap_or_else(unreadable);
+                if archived.covers_alone {
+                    return Ok(archived);
+                }
+                let stored = store.read(question, &archived).await?;
+                BySource { stored, archived }
+            }
+        };
+        Ok(merge(answers, Q::unite))
     }
 }
 
-fn merge<Q: Question>(first: AnswerTo<Q>, mut second: AnswerTo<Q>) -> AnswerTo<Q> {
-    second.rows.extend(first.rows);
-    let next = second.next.or(first.next);
-    Answer { next, ..Answer::new(Q::unite(second.rows), first.missing.in_both(second.missing)) }
+/// Lets a read of the archive fail if it takes longer than `time_max`. The archive also has a limit of its own.
+pub(crate) async fn within<T>(time_max: Option<Duration>, read: impl Future<Output = Result<T>>) -> Result<T> {
+    let Some(time_max) = time_max else { return read.await };
+    match timeout(time_max, read).await {
+        Ok(result) => result,
+        Err(_) => Err(StoreError::Unavailable("the archive is too slow".to_owned())),
+    }
 }

@@ -19,6 +19,17 @@ use recadero_core::store::records::{Attempt, DroppedEvent};
 use recadero_core::store::replays::StoredCopy;
 
 use crate::Reader;
+use crate::answer::ALL_TIME;
+
+/// Which attempts of an event may be missing from those that a caller has read.
+#[derive(Clone, Copy, Debug)]
+pub enum MissingAttempts {
+    None,
+    /// Those up to this time, in Unix milliseconds.
+    Until(u64),
+    /// Those of any time, because only some rows of the log were read.
+    Any,
+}
 
 /// What the sources have about the events with one id.
 #[derive(Default)]
@@ -37,14 +48,19 @@ pub struct Records {
 }
 
 impl Reader<'_> {
-    /// Completes some attempts of an event, newest first, with what else the store has. Others may be missing up to a time.
+    /// Completes some attempts of an event, newest first, with what else the store has.
     pub async fn records_with(
         &self,
         endpoint: &EndpointId,
         id: &EventId,
         attempts: Vec<Attempt>,
-        missing_until_ms: Option<u64>,
+        missing: MissingAttempts,
     ) -> Result<Records> {
+        let missing_until_ms = match missing {
+            MissingAttempts::None => None,
+            MissingAttempts::Until(until_ms) => Some(until_ms),
+            MissingAttempts::Any => Some(ALL_TIME.end),
+        };
         let located = self.locate_at(endpoint, id, attempts.first().map_or(0, |last| last.seq)).await?;
         let mut records = Records { attempts, missing_until_ms, ..self.payloads(endpoint, located).await? };
         self.complete(endpoint, id, &mut records).await?;

@@ -1,31 +1,26 @@
 //! What a replay would send, and from which source.
 //!
 //! A program names the source, and is told if the archive reaches further back. A person only says which events to send again.
-//! A running replay reads one source at a time, so its plan cannot take the union of both:
-//!
-//! - If the archive lacks nothing of the period, it is the source. It knows when an event was first received and whether a
-//!   copy was delivered, which the store does not.
-//! - Otherwise the source that has more events of the archive's period is. The store's older events are then sent first.
-//! - If the period has too many events to count, the store's dropped events are offered first, unless it has lost some.
-//! - While the archive cannot be read, the events of the store are offered.
+//! A running replay reads one source at a time, so its plan cannot take the union of both, and does not go through the merge.
+//! Each source makes its own plan, and [`choice`] has the rules that choose between them.
 //!
 //! Rejected: merging the events of both sources. A stored replay has one cursor, which one worker moves through one source, and
 //! the store cannot always say of which event a payload is a copy. A union would need a new storage format, and could send an
 //! event twice.
 
+pub(crate) mod choice;
+
 use std::collections::HashSet;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use recadero_core::ids::EndpointId;
 use recadero_core::store;
-use recadero_core::store::format::FORMAT_JOINED_REPLAYS;
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::replays::{ReplayFilter, Selection, StoredCopy};
 
-use crate::answer::ALL_TIME;
-use crate::reader::{Archived, Kind, Question, Source, Stored};
-use crate::{Answer, Cause, Error, Limit, Missing, Reader};
+use self::choice::{ArchiveReply, ArchivedPlan, Circumstances, StoredPlan};
+use crate::reader::within;
+use crate::{Cause, Error, Extent, Limit, Missing, Reader};
 
 /// How long a replay from the store waits for the archive's count, which is only advice.
 const ADVICE_TIME_MAX: Duration = Duration::from_secs(2);
@@ -45,8 +40,6 @@ pub struct ReplayPlan {
     /// The events that come from the store, and the highest number that it can resend.
     pub selection: Selection,
     pub until: u64,
-    /// How many of the events are older than the archive.
-    older: u64,
 }
 
 impl ReplayPlan {
@@ -69,71 +62,57 @@ pub struct FurtherBack {
 impl Reader<'_> {
     /// Plans a replay of the events that match a filter, wherever they are kept.
     pub async fn plan_replay(&self, endpoint: &Endpoint, filter: &ReplayFilter) -> Result<ReplayPlan, Error> {
-        let Answer { mut rows, missing, .. } = self.ask(&Replay { endpoint: &endpoint.id, filter }).await?;
-        let stored = ReplayPlan { missing, ..rows.pop().unwrap_or_default() };
-        if stored.events == 0 {
-            stored.missing.require_finished()?;
-        }
-        let Some(mut archived) = rows.pop() else { return Ok(stored) };
-        let recent = stored.events.saturating_sub(stored.older);
-        if archived.is_estimate() {
-            if is_of_dropped(filter) && archived.events <= recent && stored.events > 0 && endpoint.dropped.gone == 0 {
-                return Ok(stored);
-            }
-            archived.events = archived.events.max(recent);
-        } else {
-            let has_all = archived.events > 0 && stored.older == 0 && !stored.missing.is_incomplete();
-            if !has_all && archived.events <= recent {
-                return Ok(stored);
-            }
-        }
-        if stored.older > 0
-            && let Some(until_ms) = stored.missing.kept_since_ms()
-        {
-            if self.parts.store.format() >= FORMAT_JOINED_REPLAYS {
-                let filter = ReplayFilter { archive_since_ms: Some(until_ms), ..stored.filter };
-                return Ok(ReplayPlan { filter, events: stored.older + archived.events, ..stored });
-            }
-            archived.missing.add(0..until_ms, Cause::NotSearched(Limit::Format { events: stored.older, until_ms }));
-        }
-        Ok(archived)
+        let extent = self.extent().await;
+        let archive_begins_ms = match &extent {
+            Ok(Some(extent)) => Some(extent.since_ms),
+            Ok(None) | Err(_) => None,
+        };
+        let stored = self.stored_plan(&endpoint.id, filter, archive_begins_ms).await?;
+        let archive = match extent {
+            Ok(Some(extent)) => self.archived_plan(&endpoint.id, filter, &extent, None).await,
+            Ok(None) => ArchiveReply::NoPayloads,
+            Err(error) => ArchiveReply::Unreadable(error),
+        };
+        let circumstances =
+            Circumstances { dropped_gone: endpoint.dropped.gone, storage_format: self.parts.store.format() };
+        choice::choose(stored, archive, circumstances)
     }
 
     /// Plans a replay from the sources that its filter names.
     pub async fn plan_from(&self, endpoint: &EndpointId, filter: &ReplayFilter) -> store::Result<ReplayPlan> {
-        let mut plan = ReplayPlan { filter: filter.clone(), since_ms: filter.since_ms, ..ReplayPlan::default() };
-        if !filter.archive {
-            plan = Stored(self).plan(endpoint, filter, 0).await?;
-        }
+        let mut plan = if filter.archive {
+            ReplayPlan { filter: filter.clone(), since_ms: filter.since_ms, ..ReplayPlan::default() }
+        } else {
+            self.stored_plan(endpoint, filter, None).await?.plan
+        };
         if let Some((archive, part)) = self.parts.archive.zip(filter.archived_part()) {
             let counted = archive.count_replay(self.workspace, endpoint, &part).await?;
             plan.events += counted.events;
-            plan.missing.add_if(counted.is_partial, Cause::NotSearched(Limit::Count));
+            // A replay skips a damaged file and goes on. So whatever the count lacks, it only makes the number an estimate.
+            plan.missing.add_if(!counted.lacks.is_empty(), Cause::NotSearched(Limit::Count));
             plan.missing.add_gaps(archive.gaps(self.workspace, part.period()).await?, Cause::Gap);
         }
         Ok(plan)
     }
 
     /// Says whether the archive has, or may have, events that a replay from the store lacks, or the reverse.
-    pub async fn advise(mut self, endpoint: &EndpointId, filter: &ReplayFilter) -> store::Result<Option<FurtherBack>> {
+    pub async fn advise(&self, endpoint: &EndpointId, filter: &ReplayFilter) -> store::Result<Option<FurtherBack>> {
         if filter.missed {
             return Ok(None);
         }
         let Ok(Some(extent)) = self.extent().await else { return Ok(None) };
         let since_ms = extent.since_ms.max(filter.period().start);
         if filter.archive {
-            let older = Stored(&self).plan(endpoint, filter, since_ms).await?.older;
+            let older = self.stored_plan(endpoint, filter, Some(since_ms)).await?.older;
             return Ok((older > 0).then_some(FurtherBack { since_ms, events: None, older }));
         }
         if !extent.has_payloads {
+            // The store need not count its events.
             return Ok(None);
         }
-        self.archive_time_max = ADVICE_TIME_MAX;
-        let plans = self.ask(&Replay { endpoint, filter }).await?.rows;
-        let [archived, stored] = &plans[..] else { return Ok(Some(FurtherBack { since_ms, events: None, older: 0 })) };
-        let events = (archived.events + stored.older > stored.events).then_some(archived.events);
-        let advice = FurtherBack { since_ms, events, older: stored.older };
-        Ok((events.is_some() || archived.is_estimate()).then_some(advice))
+        let stored = self.stored_plan(endpoint, filter, Some(extent.since_ms)).await?;
+        let archive = self.archived_plan(endpoint, filter, &extent, Some(ADVICE_TIME_MAX)).await;
+        Ok(choice::advise(&stored, &archive, since_ms))
     }
 
     /// The end of the period in which a filter's events can be counted: no further one will turn out to have ended by then.
@@ -149,6 +128,44 @@ impl Reader<'_> {
             _ => end_ms,
         })
     }
+
+    async fn stored_plan(
+        &self,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+        archive_begins_ms: Option<u64>,
+    ) -> store::Result<StoredPlan> {
+        let copies = self.stored_copies(endpoint).await?;
+        // The log says when a kept payload was delivered.
+        let needs_log = |copy: &&StoredCopy| {
+            copy.event.dropped.is_none() && filter.ended_before_ms.is_some() && filter.matches(&copy.event)
+        };
+        let ids: HashSet<_> = copies.iter().filter(needs_log).map(|copy| copy.event.id.clone()).collect();
+        let mut log = Vec::new();
+        if !ids.is_empty() {
+            log = self.whole_log(endpoint, &|attempt| ids.contains(&attempt.row.event_id)).await?.rows;
+        }
+        Ok(StoredPlan::of(filter, &copies, &log, archive_begins_ms))
+    }
+
+    /// After `time_max`, the archive counts as unreadable.
+    async fn archived_plan(
+        &self,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+        extent: &Extent,
+        time_max: Option<Duration>,
+    ) -> ArchiveReply {
+        if !extent.has_payloads {
+            return ArchiveReply::NoPayloads;
+        }
+        let since_ms = filter.since_ms.unwrap_or(extent.since_ms);
+        let filter = ReplayFilter { archive: true, since_ms: Some(since_ms), ..filter.clone() };
+        match within(time_max, self.plan_from(endpoint, &filter)).await {
+            Ok(plan) => ArchiveReply::Plan(Box::new(ArchivedPlan { plan, begins_ms: extent.since_ms })),
+            Err(error) => ArchiveReply::Unreadable(error),
+        }
+    }
 }
 
 /// How many events a replay from the store would send, for a page that has read its [copies](Reader::stored_copies).
@@ -160,66 +177,25 @@ fn is_of_dropped(filter: &ReplayFilter) -> bool {
     filter.dropped == Some(true) || filter.reason.is_some()
 }
 
-/// Each source that has payloads answers with its plan.
-struct Replay<'q> {
-    endpoint: &'q EndpointId,
-    filter: &'q ReplayFilter,
-}
-
-impl Question for Replay<'_> {
-    type Row = ReplayPlan;
-    type Cursor = u64;
-    const ORDER: [Kind; 2] = [Kind::Store, Kind::Archive];
-}
-
-#[async_trait]
-impl<'q> Source<Replay<'q>> for Stored<'_> {
-    async fn read(&self, replay: &Replay<'q>, _: &Answer<ReplayPlan>) -> store::Result<Answer<ReplayPlan>> {
-        // A failure shows in the archive's answer.
-        let archived_since_ms = self.0.extent().await.ok().flatten().map_or(0, |extent| extent.since_ms);
-        let plan = self.plan(replay.endpoint, replay.filter, archived_since_ms).await?;
-        Ok(Answer::new(vec![plan], Missing::of(ALL_TIME, Cause::NotKept)))
-    }
-}
-
-#[async_trait]
-impl<'q> Source<Replay<'q>> for Archived<'_> {
-    async fn read(&self, replay: &Replay<'q>, _: &Answer<ReplayPlan>) -> store::Result<Answer<ReplayPlan>> {
-        let extent = self.extent().await?;
-        if !extent.has_payloads {
-            return Ok(Answer::new(Vec::new(), Missing::of(ALL_TIME, Cause::NotKept)));
-        }
-        let since_ms = replay.filter.since_ms.or(Some(extent.since_ms));
-        let filter = ReplayFilter { archive: true, since_ms, ..replay.filter.clone() };
-        let plan = self.0.plan_from(replay.endpoint, &filter).await?;
-        let mut missing = plan.missing.clone();
-        missing.add(0..extent.since_ms, Cause::Expired);
-        Ok(Answer::new(vec![plan], missing))
-    }
-}
-
-impl Stored<'_> {
-    /// Selects the store's events. Those from before `archived_ms` are also counted on their own.
-    async fn plan(&self, endpoint: &EndpointId, filter: &ReplayFilter, archived_ms: u64) -> store::Result<ReplayPlan> {
-        let copies = self.0.stored_copies(endpoint).await?;
-        // The log says when a kept payload was delivered.
-        let needs_log = |copy: &&StoredCopy| {
-            copy.event.dropped.is_none() && filter.ended_before_ms.is_some() && filter.matches(&copy.event)
-        };
-        let ids: HashSet<_> = copies.iter().filter(needs_log).map(|copy| copy.event.id.clone()).collect();
-        let mut log = Vec::new();
-        if !ids.is_empty() {
-            log = self.0.whole_log(endpoint, &|attempt| ids.contains(&attempt.row.event_id)).await?.rows;
-        }
-        let (selection, events) = Selection::of(filter, &copies, &log);
+impl StoredPlan {
+    /// Selects the matching events among the store's copies. `log` has their attempts, if the filter needs them.
+    pub(crate) fn of(
+        filter: &ReplayFilter,
+        copies: &[StoredCopy],
+        log: &[Attempt],
+        archive_begins_ms: Option<u64>,
+    ) -> Self {
+        let (selection, events) = Selection::of(filter, copies, log);
         let selected = copies.iter().filter(|copy| selection.source_of(filter, &copy.event).is_some());
         let since_ms = selected.map(|copy| copy.event.received_ms).min();
         let mut older = 0;
-        if since_ms.is_some_and(|since_ms| since_ms < archived_ms) {
-            let filter = ReplayFilter { archive_since_ms: Some(archived_ms), ..filter.clone() };
-            older = Selection::of(&filter, &copies, &log).1;
+        if since_ms.zip(archive_begins_ms).is_some_and(|(since_ms, begins_ms)| since_ms < begins_ms) {
+            let of_older = ReplayFilter { archive_since_ms: archive_begins_ms, ..filter.clone() };
+            older = Selection::of(&of_older, copies, log).1;
         }
         let until = copies.last().map_or(0, |last| last.event.seq);
-        Ok(ReplayPlan { filter: filter.clone(), events, since_ms, selection, until, older, ..ReplayPlan::default() })
+        let plan =
+            ReplayPlan { filter: filter.clone(), events, since_ms, missing: Missing::default(), selection, until };
+        Self { plan, older }
     }
 }

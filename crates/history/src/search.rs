@@ -25,6 +25,7 @@ use tokio::time::timeout;
 
 use crate::answer::ALL_TIME;
 use crate::event_log::set_state;
+use crate::merge::BySource;
 use crate::reader::{Archived, Kind, Question, Source, Stored};
 use crate::{Answer, Cause, Error, Events, Limit, Missing, Reader, Records};
 
@@ -58,6 +59,15 @@ struct Search<'q> {
     has_found: bool,
 }
 
+/// What the store has of the wanted events at one endpoint.
+struct FoundAt {
+    events: HashMap<EventId, Records>,
+    /// The time up to which the endpoint's log lacks attempts, if it lacks any.
+    missing_until_ms: Option<u64>,
+    /// How far the search of its backlog has come, if it has not finished.
+    backlog: Option<Progress>,
+}
+
 impl Search<'_> {
     fn admits(&self, LoggedEvent { event, .. }: &LoggedEvent) -> bool {
         self.query.period().contains(&event.at_ms)
@@ -68,7 +78,12 @@ impl Search<'_> {
 impl Question for Search<'_> {
     type Row = LoggedEvent;
     type Cursor = LogCursor;
-    const ORDER: [Kind; 2] = [Kind::Archive, Kind::Store];
+    const ASKED_FIRST: Kind = Kind::Archive;
+
+    /// The store is only asked if the archive has found nothing, so no row is in both.
+    fn unite(rows: BySource<Vec<LoggedEvent>>) -> Vec<LoggedEvent> {
+        rows.stored.into_iter().chain(rows.archived).collect()
+    }
 }
 
 #[async_trait]
@@ -92,6 +107,7 @@ impl<'q> Source<Search<'q>> for Archived<'_> {
                 found.rows.retain(|other| other.event.id != logged.event.id);
                 found.rows.insert(0, logged);
             }
+            // The archive does not keep all events. A search for a contact has already said what it lacks.
             Ok(_) => found.missing.add_if(search.contact.is_none(), Cause::NotKept),
             Err(error) if search.contact.is_none() => return Err(error),
             Err(_) => found.missing.add(ALL_TIME, Cause::Unreadable),
@@ -134,16 +150,18 @@ impl<'q> Source<Search<'q>> for Stored<'_> {
         let searched = ids.len() - results.iter().filter(|result| result.is_err()).count();
 
         let mut events: HashMap<EventId, LoggedEvent> = HashMap::new();
-        let mut attempts_ms = 0;
+        let mut attempts_missing_until_ms = None;
         let mut for_id = Progress::default();
         for (endpoint, result) in endpoints.iter().zip(results) {
             let Ok(result) = result else { continue };
             let part = || StorePart::Endpoint((*workspace).clone(), endpoint.id.clone());
             let Some(found) = omissions.unless_failed(result, part) else { continue };
-            attempts_ms = attempts_ms.max(found.missing.until_ms().unwrap_or(0));
-            for_id.searched += found.next.unwrap_or_default().searched;
-            for_id.left += found.next.unwrap_or_default().left;
-            for (id, records) in found.rows {
+            attempts_missing_until_ms = attempts_missing_until_ms.max(found.missing_until_ms);
+            if let Some(backlog) = found.backlog {
+                for_id.searched += backlog.searched;
+                for_id.left += backlog.left;
+            }
+            for (id, records) in found.events {
                 let Some((event_type, at_ms)) = records.type_and_time() else { continue };
                 let mut delivery = Delivery { endpoint: endpoint.id.clone(), seq: 0, state: None };
                 set_state(&mut delivery, records.facts().of_latest(records.missing_until_ms));
@@ -158,8 +176,10 @@ impl<'q> Source<Search<'q>> for Stored<'_> {
         let total = routes.len();
         let mut missing = Missing::of(ALL_TIME, Cause::NotKept);
         missing.add_if(omissions.is_incomplete(), Cause::Unreadable);
+        if let Some(since_ms) = attempts_missing_until_ms {
+            missing.add(ALL_TIME, Cause::NotSearched(Limit::Attempts { since_ms }));
+        }
         for (is_met, limit) in [
-            (attempts_ms > 0, Limit::Attempts { since_ms: attempts_ms }),
             (searched < total, Limit::Endpoints { searched, total, has_timed_out: searched < ids.len() }),
             (for_contact > for_id.left, Limit::Contacts(for_contact.saturating_sub(for_id.left))),
             (for_id.left > 0, Limit::Backlog(for_id)),
@@ -171,22 +191,20 @@ impl<'q> Source<Search<'q>> for Stored<'_> {
 }
 
 impl Stored<'_> {
-    /// What an endpoint has of the wanted events, and where the search of its backlog has stopped.
-    ///
     /// The queue comes first: an event that leaves it meanwhile is then in the log.
     async fn search_at(
         &self,
         endpoint: &Endpoint,
         search: Search<'_>,
         waiting: store::Result<Matches>,
-    ) -> store::Result<Answer<(EventId, Records), Progress>> {
+    ) -> store::Result<FoundAt> {
         let reader @ Reader { parts, workspace, .. } = self.0;
         let mut events: HashMap<EventId, Records> = HashMap::new();
-        let mut next = None;
+        let mut backlog = None;
         if let Some(id) = search.event {
             let lookup = reader.look_up(&endpoint.id, id).await?;
             if let Lookup::Unfinished(progress) = lookup {
-                next = Some(progress);
+                backlog = Some(progress);
             }
             events.insert(id.clone(), reader.payloads(&endpoint.id, lookup.found()).await?);
         }
@@ -227,7 +245,7 @@ impl Stored<'_> {
                 reader.complete(&endpoint.id, id, records).await?;
             }
         }
-        Ok(Answer { next, ..Answer::new(events.into_iter().collect(), log.missing) })
+        Ok(FoundAt { events, missing_until_ms: log.missing.until_ms(), backlog })
     }
 }
 

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use async_trait::async_trait;
 use recadero_core::store;
+use recadero_core::store::archive::ArchivedSequence;
 use recadero_core::store::event_state::per_number;
 use recadero_core::store::history::{History, PastEvent};
 use recadero_core::store::records::Endpoint;
 
 use crate::extent::start_of_log_ms;
+use crate::merge::BySource;
 use crate::reader::{Archived, Kind, Question, Source, Stored};
 use crate::{Answer, Cause, Error, Missing, Reader};
 
@@ -37,10 +39,11 @@ struct Sequence<'q> {
 impl Question for Sequence<'_> {
     type Row = PastEvent;
     type Cursor = u64;
-    const ORDER: [Kind; 2] = [Kind::Store, Kind::Archive];
+    const ASKED_FIRST: Kind = Kind::Store;
 
-    fn unite(rows: Vec<PastEvent>) -> Vec<PastEvent> {
-        per_number(rows)
+    /// The later record of a number counts, and the store's is never earlier than the archive's.
+    fn unite(rows: BySource<Vec<PastEvent>>) -> Vec<PastEvent> {
+        per_number(rows.archived.into_iter().chain(rows.stored).collect())
     }
 }
 
@@ -60,13 +63,15 @@ impl<'q> Source<Sequence<'q>> for Stored<'_> {
 impl<'q> Source<Sequence<'q>> for Archived<'_> {
     async fn read(&self, question: &Sequence<'q>, known: &Answer<PastEvent>) -> store::Result<Answer<PastEvent>> {
         let Sequence { endpoint, after, limit } = *question;
-        let (events, is_damaged) = self.1.history(self.0.workspace, &endpoint.id, after, limit + 1).await?;
+        let ArchivedSequence { events, lacks } =
+            self.1.history(self.0.workspace, &endpoint.id, after, limit + 1).await?;
         let last_seq = events.last().map_or(0, |last| last.seq);
         let History { events, next } = History::part(events, after, limit, last_seq);
         let next = next.into_iter().chain(known.next).min();
         let numbers: BTreeSet<_> = events.iter().chain(&known.rows).map(|event| event.seq).collect();
-        let mut page = Answer { rows: events, next, ..Answer::default() };
-        if numbers.len() < limit && !is_damaged {
+        let mut page = Answer { next, ..Answer::new(events, Missing::of_archive(&lacks)) };
+        // If the page is short and no damage explains that, its other numbers may have expired or be in a gap.
+        if numbers.len() < limit && lacks.is_empty() {
             let created_ms = start_of_log_ms(endpoint);
             page.missing = self.expired_since(created_ms).await?;
             match self.1.gaps(self.0.workspace, page.missing.end_ms().max(created_ms)..u64::MAX).await {
@@ -75,7 +80,6 @@ impl<'q> Source<Sequence<'q>> for Archived<'_> {
                 Err(error) => page.missing = Missing::after_failure(error),
             }
         }
-        page.missing.add_if(is_damaged, Cause::Unreadable);
         Ok(page)
     }
 }

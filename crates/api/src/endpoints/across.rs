@@ -122,7 +122,7 @@ impl Service {
         match order {
             Order::Failing => {}
             Order::Backlog => endpoints.sort_by_key(|(_, endpoint)| Reverse(endpoint.backlog_events)),
-            Order::Oldest => endpoints.sort_by_key(|(_, endpoint)| endpoint.oldest_ms.unwrap_or(u64::MAX)),
+            Order::Oldest => endpoints.sort_by_key(|(_, endpoint)| (endpoint.oldest_ms.is_none(), endpoint.oldest_ms)),
         }
         Ok(endpoints)
     }

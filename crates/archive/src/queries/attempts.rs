@@ -6,7 +6,7 @@
 //! position. Both are returned on one page, even beyond its limit.
 
 use recadero_core::ids::EndpointId;
-use recadero_core::store::archive::{ArchivedAttempts, AttemptIndex, AttemptQuery};
+use recadero_core::store::archive::{ArchivedAttempts, AttemptIndex, AttemptQuery, Lack};
 
 use super::EVENT_ENTRIES_MAX;
 use crate::entries::{Key, Kind, position_of};
@@ -42,7 +42,11 @@ impl Page {
             since_ms = since_ms.max(self.examined_ms);
         }
         let gaps = view.gaps(&(since_ms..query.period.end)).await?;
-        Ok(ArchivedAttempts { gaps, is_incomplete: view.skipped_periods.has_any(), ..self.found })
+        let mut lacks: Vec<_> = gaps.into_iter().map(Lack::Gap).collect();
+        if view.skipped_periods.has_any() {
+            lacks.push(Lack::Unreadable);
+        }
+        Ok(ArchivedAttempts { lacks, ..self.found })
     }
 }
 

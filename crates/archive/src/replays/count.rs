@@ -1,7 +1,7 @@
 //! Counts the events of a replay, with the same selection as its steps.
 
 use recadero_core::ids::EndpointId;
-use recadero_core::store::archive::Counted;
+use recadero_core::store::archive::{Counted, Lack};
 use recadero_core::store::replays::ReplayFilter;
 
 use super::{missed, select};
@@ -37,7 +37,8 @@ pub async fn count(view: View<'_>, endpoint: &EndpointId, filter: &ReplayFilter)
             selected.has_more
         };
         if !has_more {
-            return Ok(Counted { events, is_partial: view.skipped_periods.has_any() });
+            let lacks = if view.skipped_periods.has_any() { vec![Lack::Unreadable] } else { Vec::new() };
+            return Ok(Counted { events, lacks });
         }
     }
     let keys = match filter.contact {
@@ -46,5 +47,5 @@ pub async fn count(view: View<'_>, endpoint: &EndpointId, filter: &ReplayFilter)
         None => Key::events(view.workspace),
     };
     let others = view.estimate(keys.above(after), filter.period()).await?;
-    Ok(Counted { events: events + others * events / examined as u64, is_partial: true })
+    Ok(Counted { events: events + others * events / examined as u64, lacks: vec![Lack::NotCounted] })
 }

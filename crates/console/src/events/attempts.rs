@@ -23,7 +23,7 @@ use recadero_core::failures::FailureCause;
 use recadero_core::ids::EventId;
 use recadero_core::store::seek::Seek;
 
-use self::query::LogQuery;
+use self::query::{Before, LogQuery};
 use super::attempt_summary::path_segment;
 use super::contacts;
 use super::event_log::{Column, EventLog, LoggedEvent, Position};
@@ -128,7 +128,7 @@ async fn list(
         Seek::After(position) | Seek::Before(position) => Some(position.newest),
     };
     let filter = query.filter(&endpoint.config);
-    let before = newest.map(|newest| newest.saturating_add(1)).or(query.before);
+    let before = newest.map(|newest| newest.saturating_add(1)).or(query.before.map(Before::end));
     let history = service.history(&at.workspace);
     let log = if query.looks_back() && service.has_archive() {
         let mut part = EventLog::read_part(&history, &endpoint, &filter, before).await?;
@@ -138,8 +138,12 @@ async fn list(
         EventLog::read(&service, &at, &filter, newest).await?
     };
     let is_incomplete = log.is_incomplete;
-    let older = log.older.or((log.newest == 0 && !query.looks_back()).then_some(u64::MAX));
-    let older = older.map(|number| LogQuery { before: Some(number), ..query.clone() }.to_url_query("", ""));
+    let older = match log.older {
+        Some(number) => Some(Before::Number(number)),
+        None if log.newest.is_none() && !query.looks_back() => Some(Before::End),
+        None => None,
+    };
+    let older = older.map(|before| LogQuery { before: Some(before), ..query.clone() }.to_url_query("", ""));
     let what = if query.outcome == "failed" {
         texts.replay.these_dropped
     } else if !query.day.is_empty() {
@@ -151,7 +155,7 @@ async fn list(
     };
     let selection = query.to_selection(&endpoint.config);
     let send_again = selection.map(|selection| SendAgain::of_log(&service, &page, path, selection, what));
-    let count_new = query.to_url_query("after", &log.newest.to_string());
+    let count_new = query.to_url_query("after", &log.newest.unwrap_or_default().to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
     let (reach, extent) = history.reach(&endpoint).await?;
     let is_part = extent.is_some() && log.older.is_some();

@@ -82,8 +82,7 @@ pub async fn complete(
             }
             let attempts = std::mem::take(&mut row.undecided);
             let id = &row.latest.event_id;
-            let records =
-                service.history(&at.workspace).records_with(&at.endpoint, id, attempts, row.missing_until_ms).await?;
+            let records = service.history(&at.workspace).records_with(&at.endpoint, id, attempts, row.missing).await?;
             row.latest.show_present(page.texts, endpoint, &records);
             Ok(records.located)
         });

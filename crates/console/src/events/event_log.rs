@@ -17,7 +17,7 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::EventId;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::seek::Seek;
-use recadero_history::{Answer, Reader};
+use recadero_history::{Answer, MissingAttempts, Reader};
 
 use super::attempt_summary::AttemptSummary;
 use crate::texts::Texts;
@@ -39,8 +39,8 @@ pub struct LoggedEvent {
     pub is_open: bool,
     /// All of its attempts if the latest has failed, so that its state can be looked up. Otherwise none.
     pub undecided: Vec<Attempt>,
-    /// The time up to which attempts may be missing from these.
-    pub missing_until_ms: Option<u64>,
+    /// Which attempts may be missing from these.
+    pub missing: MissingAttempts,
 }
 
 impl LoggedEvent {
@@ -98,8 +98,8 @@ impl Position {
 pub struct EventLog {
     /// The events with the latest attempt first.
     events: Vec<Event>,
-    /// The number of the newest attempt, or 0.
-    pub newest: u64,
+    /// The number of the newest attempt, if there is one.
+    pub newest: Option<u64>,
     pub totals: Totals,
     /// Older attempts may have numbers below this one.
     pub older: Option<u64>,
@@ -154,7 +154,7 @@ impl EventLog {
 
     /// Groups attempts, newest first.
     pub fn new(log: Answer<Attempt>, filter: &Filter<'_>) -> Self {
-        let newest = log.rows.first().map_or(0, |attempt| attempt.number);
+        let newest = log.rows.first().map(|attempt| attempt.number);
         let older = log.next.filter(|number| *number > 1);
         let since_ms = log.missing.until_ms();
         let mut events: Vec<Event> = Vec::new();
@@ -200,29 +200,26 @@ impl EventLog {
         let events = seek.select(events, limit + 1, |event, other| sort.direct(event.place(sort).cmp(&other.place)));
         let position = |event: &Event| {
             let (value, number) = event.place(sort);
-            format!("{} {value} {number}", self.newest)
+            format!("{} {value} {number}", self.newest.unwrap_or_default())
         };
         let page = ListPage::new(seek, events, limit, position)?;
+        let missing = match self.totals.since_ms {
+            _ if self.is_selection => MissingAttempts::Any,
+            Some(since_ms) => MissingAttempts::Until(since_ms),
+            None => MissingAttempts::None,
+        };
         let show = |event: Event| {
             let is_open = event.matching != event.attempts.first().map(|attempt| attempt.number);
             let last = event.attempts.first()?;
             let has_failed = matches!(last.row.outcome, Outcome::Failed(_)) && !last.is_test();
             let undecided = if has_failed { event.attempts.clone() } else { Vec::new() };
-            let missing_until_ms = if self.is_selection { Some(u64::MAX) } else { self.totals.since_ms };
             let mut summaries = event
                 .attempts
                 .into_iter()
                 .map(|attempt| AttemptSummary::new(service, texts, endpoint, endpoint_path, attempt));
             let mut latest = summaries.next()?;
             latest.next = None;
-            Some(LoggedEvent {
-                latest,
-                contact: None,
-                earlier: summaries.collect(),
-                is_open,
-                undecided,
-                missing_until_ms,
-            })
+            Some(LoggedEvent { latest, contact: None, earlier: summaries.collect(), is_open, undecided, missing })
         };
         Some(page.filter_map(show))
     }

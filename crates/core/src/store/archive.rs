@@ -40,15 +40,14 @@ pub trait Archive: Send + Sync {
         query: &AttemptQuery<'_>,
     ) -> Result<ArchivedAttempts>;
 
-    /// Returns what became of the first `limit` events above a number that have left their lanes, in order, and
-    /// whether a damaged file may have more.
+    /// Returns what became of the first `limit` events above a number that have left their lanes, in order.
     async fn history(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         after: u64,
         limit: usize,
-    ) -> Result<(Vec<PastEvent>, bool)>;
+    ) -> Result<ArchivedSequence>;
 
     /// Counts the events that a replay would resend. It examines a bounded number.
     async fn count_replay(
@@ -73,12 +72,46 @@ pub trait Archive: Send + Sync {
     }
 }
 
+/// Why a reply of the archive may lack records. Times are in Unix milliseconds.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Lack {
+    /// The records of this period have expired, were erased, or are older than the archive.
+    Expired(Range<u64>),
+    /// They have expired before a client that follows the event log has read them.
+    ExpiredUnread(Gap),
+    /// They were lost in an archive gap.
+    Gap(Gap),
+    /// A part of the archive that cannot be read at the moment may have more.
+    Unreadable,
+    /// A count has examined only a part of its period. Its number assumes that the rest is like that part.
+    NotCounted,
+}
+
+impl Lack {
+    /// The period whose records are lost, if this is such a lack.
+    pub fn gap(&self) -> Option<Gap> {
+        match self {
+            Self::ExpiredUnread(gap) | Self::Gap(gap) => Some(*gap),
+            Self::Expired(_) | Self::Unreadable | Self::NotCounted => None,
+        }
+    }
+}
+
 /// How many events a replay would resend.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Counted {
     pub events: u64,
-    /// Whether only a part of the period was examined. The number then assumes that the rest is like that part.
-    pub is_partial: bool,
+    /// Why the number may be wrong, apart from [gaps](Archive::gaps).
+    pub lacks: Vec<Lack>,
+}
+
+/// What became of an endpoint's events.
+#[derive(Clone, Default, Debug)]
+pub struct ArchivedSequence {
+    /// In the order of their numbers.
+    pub events: Vec<PastEvent>,
+    /// Why there may be more, apart from expiry and [gaps](Archive::gaps).
+    pub lacks: Vec<Lack>,
 }
 
 /// What the archive has about an event at an endpoint.
@@ -98,12 +131,8 @@ pub struct ArchivedEvent {
     pub erased_ms: u64,
     /// When it was received, in Unix milliseconds, or 0 if that is unknown.
     pub received_ms: u64,
-    /// Earlier records have expired, were erased, or are older than the archive. In Unix milliseconds.
-    pub kept_since_ms: u64,
-    /// The archive gaps since it was received, in order.
-    pub gaps: Vec<Gap>,
-    /// Whether a part of the archive that cannot be read may have more.
-    pub is_incomplete: bool,
+    /// What may be missing of the time since then.
+    pub lacks: Vec<Lack>,
 }
 
 /// Selects attempts.
@@ -138,10 +167,8 @@ pub struct ArchivedAttempts {
     pub rows: Vec<Attempt>,
     /// The number of the last row that was examined, if older ones may follow.
     pub examined_until: Option<u64>,
-    /// The gaps of the period that are not older than that row, in order.
-    pub gaps: Vec<Gap>,
-    /// Whether a damaged file may have more.
-    pub is_incomplete: bool,
+    /// The gaps of the period that are not older than that row, in order, and whether a damaged file may have more.
+    pub lacks: Vec<Lack>,
 }
 
 /// Encrypts the blocks of the archive's files with the key ring.

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::ops::Range;
 
+use super::archive::Lack;
 use super::history::EventState;
-use super::journal::Gap;
 use super::queued_event::QueuedEvent;
 use crate::ids::{ContactHash, EndpointId};
 use crate::parsing::search_term::SearchTerm;
@@ -77,14 +77,8 @@ pub struct EventPage {
     pub has_more: bool,
     /// Whether the page has ended at a bound of work, before it was full.
     pub has_stopped_early: bool,
-    /// Whether further records exist that cannot be read at the moment.
-    pub has_unread_records: bool,
-    /// The times that the page has passed, of which events may be missing.
-    pub gaps: Vec<Gap>,
-    /// Whether an ascending cursor is older than what is kept. The time in between is a gap.
-    pub has_expired: bool,
-    /// How far back the log reaches, in Unix milliseconds.
-    pub kept_since_ms: u64,
+    /// What has expired from the log, the gaps that the page has passed in their order, and whether further records cannot be read.
+    pub lacks: Vec<Lack>,
 }
 
 /// An event, and what became of it.

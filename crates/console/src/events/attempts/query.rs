@@ -35,10 +35,39 @@ pub struct LogQuery {
     pub day_offset: String,
     pub day_end_offset: String,
     pub day_ms: Option<Range<u64>>,
-    /// Only attempts with lower numbers.
-    pub before: Option<u64>,
+    pub before: Option<Before>,
     pub sort: Sort<Column>,
     pub is_live: bool,
+}
+
+/// Where a part of the log ends that reaches into the archive.
+#[derive(Clone, Copy)]
+pub enum Before {
+    /// It has the attempts with lower numbers.
+    Number(u64),
+    /// It has the newest attempts, because the store has none whose number could be named.
+    End,
+}
+
+impl Before {
+    fn parse(text: &str) -> Option<Self> {
+        if text == "end" { Some(Self::End) } else { text.parse().ok().map(Self::Number) }
+    }
+
+    fn to_param(self) -> String {
+        match self {
+            Self::Number(number) => number.to_string(),
+            Self::End => "end".to_owned(),
+        }
+    }
+
+    /// The end of the range of the part's numbers, which can be open.
+    pub fn end(self) -> u64 {
+        match self {
+            Self::Number(number) => number,
+            Self::End => u64::MAX,
+        }
+    }
 }
 
 impl LogQuery {
@@ -64,7 +93,7 @@ impl LogQuery {
             day_offset: params.get("day").and(params.get("offset")).unwrap_or_default().to_owned(),
             day_end_offset: text("end_offset"),
             day_ms: time_field::parse_day("day", &text("day"), &text("offset"), params.get("end_offset"))?,
-            before: text("before").parse().ok(),
+            before: Before::parse(&text("before")),
             sort: Sort::of(params),
             is_live: params.get("live").is_some(),
         })
@@ -154,7 +183,7 @@ impl LogQuery {
 
     /// The filters and the order as the query of a URL, followed by another parameter.
     pub fn to_url_query(&self, name: &'static str, value: &str) -> String {
-        let before = self.before.map(|before| before.to_string()).unwrap_or_default();
+        let before = self.before.map(Before::to_param).unwrap_or_default();
         let others = [
             ("offset", self.day_offset.clone()),
             ("end_offset", self.day_end_offset.clone()),

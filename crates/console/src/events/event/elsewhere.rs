@@ -11,6 +11,7 @@ use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{EndpointId, EventType};
 use recadero_core::store::records::Endpoint;
+use recadero_history::MissingAttempts;
 
 use crate::events::attempt_summary::AttemptSummary;
 use crate::layout::page::Page;
@@ -52,7 +53,7 @@ pub async fn find(
         if matches!(latest.row.outcome, Outcome::Failed(_)) {
             let attempts = vec![latest.clone()];
             let history = service.history(&at.workspace);
-            records = Some(history.records_with(&endpoint, &at.event, attempts, Some(u64::MAX)).await?);
+            records = Some(history.records_with(&endpoint, &at.event, attempts, MissingAttempts::Any).await?);
         }
         Ok(Some((endpoint, (latest, records))))
     };

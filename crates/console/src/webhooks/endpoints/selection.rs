@@ -1,5 +1,7 @@
 //! Which of a workspace's webhooks are listed, and in which order.
 
+use std::cmp::Ordering;
+
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service};
@@ -64,7 +66,8 @@ const BY_URGENCY: [State; 12] = [
 /// The place of a webhook in the list: the value that it is sorted by, and what tells webhooks with the same value apart.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Position {
-    value: u64,
+    /// `None` if the column has no number, as for a webhook without attempts.
+    value: Option<u64>,
     name: String,
     id: EndpointId,
 }
@@ -72,12 +75,23 @@ pub struct Position {
 impl Position {
     pub fn parse(text: &str) -> Option<Self> {
         let mut fields = text.splitn(3, ' ');
-        let (value, id, name) = (fields.next()?.parse().ok()?, fields.next()?, fields.next()?);
+        let value = match fields.next()? {
+            "-" => None,
+            number => Some(number.parse().ok()?),
+        };
+        let id = fields.next()?;
+        let name = fields.next()?;
         Some(Self { value, name: name.to_owned(), id: EndpointId::trusted(id) })
     }
 
     pub fn to_text(&self) -> String {
-        format!("{} {} {}", self.value, self.id, self.name)
+        let value = self.value.map_or("-".to_owned(), |value| value.to_string());
+        format!("{value} {} {}", self.id, self.name)
+    }
+
+    /// Webhooks without a value come last in both directions.
+    fn compare(&self, other: &Self, sort: Sort<Column>) -> Ordering {
+        self.value.is_none().cmp(&other.value.is_none()).then_with(|| sort.direct(self.cmp(other)))
     }
 
     async fn find(
@@ -86,27 +100,25 @@ impl Position {
         endpoint: &Endpoint,
         sort: Sort<Column>,
     ) -> Result<Self, Problem> {
-        // Webhooks without attempts come last.
-        let unknown = if sort.is_descending { 0 } else { u64::MAX };
-        let (mut value, mut name) = (0, String::new());
-        match sort.by {
-            Column::Created => value = endpoint.config.created_ms,
-            Column::Name => name = WebhookName::of(&endpoint.config).text().to_lowercase(),
+        let mut name = String::new();
+        let value = match sort.by {
+            Column::Created => Some(endpoint.config.created_ms),
+            Column::Name => {
+                name = WebhookName::of(&endpoint.config).text().to_lowercase();
+                None
+            }
             Column::Status => {
                 let state = State::find(service, workspace, endpoint).await?;
-                value = BY_URGENCY.iter().position(|other| *other == state).unwrap_or_default() as u64;
+                Some(BY_URGENCY.iter().position(|other| *other == state).unwrap_or_default() as u64)
             }
-            Column::Delivered => {
-                let share = chart::delivered_permille(&service.hours(workspace, &endpoint.id).await?);
-                value = share.map_or(unknown, |share| share + 1);
-            }
+            Column::Delivered => chart::delivered_permille(&service.hours(workspace, &endpoint.id).await?),
             Column::ResponseTime => {
                 let bucket = chart::percentile_bucket(&service.hours(workspace, &endpoint.id).await?, 95);
-                value = bucket.map_or(unknown, |bucket| bucket as u64 + 1);
+                bucket.map(|bucket| bucket as u64)
             }
-            Column::Queued => value = endpoint.backlog_events,
-            Column::Dropped => value = endpoint.dropped.events,
-        }
+            Column::Queued => Some(endpoint.backlog_events),
+            Column::Dropped => Some(endpoint.dropped.events),
+        };
         Ok(Self { value, name, id: endpoint.id.clone() })
     }
 }
@@ -174,7 +186,7 @@ impl Selection {
         let is_plain = !self.has_filter() && sort == Column::DEFAULT;
         let endpoints = match is_plain {
             true => {
-                let seek = seek.as_ref().try_map(|position| Some((position.value, position.id.clone())));
+                let seek = seek.as_ref().try_map(|position| Some((position.value?, position.id.clone())));
                 service.endpoints_at(workspace, &seek.unwrap_or(Seek::First), limit).await?
             }
             false => service.endpoints(workspace).await?,
@@ -187,8 +199,8 @@ impl Selection {
             return Ok((selected, total));
         }
         let count = selected.len();
-        selected.sort_by(|(a, _), (b, _)| sort.direct(a.cmp(b)));
-        let page = seek.select(selected.into_iter(), limit, |(position, _), other| sort.direct(position.cmp(other)));
+        selected.sort_by(|(a, _), (b, _)| a.compare(b, sort));
+        let page = seek.select(selected.into_iter(), limit, |(position, _), other| position.compare(other, sort));
         Ok((page, count))
     }
 }

@@ -1,0 +1,82 @@
+//! Whether lost events can be sent again.
+
+use recadero_core::ids::{ContactHash, EventType};
+use recadero_core::reporting::loss::Loss;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::replays::ReplayState::{Cancelled, Done, Running};
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
+
+use super::fixtures::{EXTENT, gap};
+use crate::lost::Payloads;
+use crate::{Extent, Lost};
+
+/// Seven events that were received from 200 on, and lost until 300.
+fn lost(payloads: Payloads) -> Lost {
+    let loss = Loss { events: 7, copies: 0, since_ms: 200, last_ms: 300, last_seq: 9, epoch: 1, is_told: false };
+    Lost::new(loss, 0, payloads)
+}
+
+fn replay(state: ReplayState, filter: ReplayFilter) -> Replay {
+    Replay {
+        version: 1,
+        id: String::new(),
+        filter,
+        state,
+        created_ms: 900,
+        matched: 7,
+        resent: 7,
+        after: 0,
+        until: 0,
+        gaps: Vec::new(),
+        selection: Selection::default(),
+    }
+}
+
+fn of_archive() -> ReplayFilter {
+    ReplayFilter { archive: true, ..ReplayFilter::default() }
+}
+
+#[test]
+fn the_archive_has_all_some_or_none_of_the_lost_events() {
+    let since = |since_ms| Payloads::Kept(Extent { since_ms, ..EXTENT });
+    let with_gap = |since_ms, until_ms| Payloads::Kept(EXTENT.with_gap(Some(gap(since_ms, until_ms))));
+    for (case, payloads, is_archived, is_incomplete, left_after_replay) in [
+        ("no payloads", Payloads::NotKept, false, false, 7),
+        ("a damaged journal", Payloads::Unknown, true, true, 7),
+        ("it begins with the first", since(200), true, false, 0),
+        ("it begins after the first", since(201), true, true, 7),
+        ("it begins with the last", since(300), true, true, 7),
+        ("it begins after the last", since(301), false, false, 7),
+        ("a gap before the first", with_gap(150, 199), true, false, 0),
+        ("a gap with the first", with_gap(150, 200), true, true, 7),
+        ("a later gap, which can hide an earlier one", with_gap(500, 600), true, true, 7),
+    ] {
+        let lost = lost(payloads);
+        assert_eq!((lost.is_archived, lost.is_archive_incomplete), (is_archived, is_incomplete), "{case}");
+        assert_eq!(lost.events_left(Some(&replay(Done, of_archive()))), left_after_replay, "{case}");
+        assert_eq!(lost.events_left(None), 7, "{case}");
+    }
+}
+
+#[test]
+fn only_a_finished_replay_of_all_drops_of_the_period_from_the_archive_resends_them() {
+    let lost = lost(Payloads::Kept(EXTENT));
+    for (state, filter, expected) in [
+        (Done, of_archive(), true),
+        (Done, ReplayFilter { dropped: Some(true), since_ms: Some(200), until_ms: Some(301), ..of_archive() }, true),
+        (Running, of_archive(), false),
+        (Cancelled, of_archive(), false),
+        (Done, ReplayFilter::default(), false),
+        (Done, ReplayFilter { since_ms: Some(201), ..of_archive() }, false),
+        (Done, ReplayFilter { until_ms: Some(300), ..of_archive() }, false),
+        (Done, ReplayFilter { dropped: Some(false), ..of_archive() }, false),
+        (Done, ReplayFilter { reason: Some(DropReason::Retries), ..of_archive() }, false),
+        (Done, ReplayFilter { contact: Some(ContactHash::of("1")), ..of_archive() }, false),
+        (Done, ReplayFilter { event_types: vec![EventType::trusted("a")], ..of_archive() }, false),
+        (Done, ReplayFilter { missed: true, ..of_archive() }, false),
+    ] {
+        let replay = replay(state, filter);
+        assert_eq!(lost.is_resent_by(&replay), expected, "{replay:?}");
+        assert_eq!(lost.events_left(Some(&replay)) == 0, expected, "{replay:?}");
+    }
+}
