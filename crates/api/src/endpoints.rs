@@ -3,9 +3,9 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use axum::{Extension, Json};
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::parsing::input::typed::clean;
 use recadero_core::settings::subscription::is_subscribed;
@@ -21,10 +21,10 @@ use crate::request::body::Body;
 use crate::request::conditional::{IfMatch, Tagged};
 use crate::request::page::{Page, PageParams, Params};
 use crate::request::path::{EndpointPath, WorkspacePath};
-use crate::{Code, Problem, ProblemReason, Service, audit, problem};
+use crate::{Caller, Code, Problem, ProblemReason, Service, UrlAccess, audit, problem};
 
 pub mod across;
-pub(crate) mod chat;
+mod chat;
 pub mod check;
 pub mod create;
 pub(crate) mod egress_outage;
@@ -45,6 +45,7 @@ mod settings;
 mod shown;
 mod switch;
 pub mod update;
+pub(crate) mod url_access;
 mod verification;
 
 pub use shown::EndpointView;
@@ -99,17 +100,19 @@ pub enum Backlog {
 )]
 pub async fn list(
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     WorkspacePath(workspace): WorkspacePath,
     params: Params,
 ) -> Result<Json<Page<EndpointView>>, Problem> {
     params.allow_only(&["limit", "cursor", "external_id"])?;
     let limit = params.limit()?;
     let after = params.cursor(parse_cursor)?;
+    let access = UrlAccess::of(&caller);
     let endpoints = match params.get("external_id") {
-        None => service.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?,
+        None => service.endpoints_at(access, &workspace, &Seek::after(after), limit + 1).await?,
         Some(external_id) => {
             let id = service.resolve_external_id(&workspace, external_id).await?;
-            service.endpoints_among(&workspace, id.as_slice()).await?
+            service.endpoints_among(access, &workspace, id.as_slice()).await?
         }
     };
     Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &service))))
@@ -136,8 +139,12 @@ fn parse_cursor(text: &str) -> Option<(u64, EndpointId)> {
         (status = 200, body = EndpointView, headers(("ETag" = String))),
     ),
 )]
-pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+pub async fn get(
+    State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
+    at: EndpointPath,
+) -> Result<Tagged<EndpointView>, Problem> {
+    let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
     let lost = service.lost(&at.workspace, &endpoint).await?;
     let forecast = service.forecast(&at.workspace, &endpoint).await?;
     let lag = service.lag(&at.workspace, &endpoint, forecast).await;
@@ -225,6 +232,7 @@ pub async fn delete(
 )]
 pub async fn enable(
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     at: EndpointPath,
     Body(enable): Body<Enable>,
 ) -> Result<(StatusCode, Tagged<EndpointView>), Problem> {
@@ -232,12 +240,14 @@ pub async fn enable(
     if let Some(after) = enable.after {
         let removed =
             service.enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, backlog)?).await?;
-        let mut view = EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service);
+        let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
+        let mut view = EndpointView::tagged(endpoint, &service);
         view.body.add_handover(removed);
         return Ok((StatusCode::OK, view));
     }
     let enabled = service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
-    let mut view = EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service);
+    let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
+    let mut view = EndpointView::tagged(endpoint, &service);
     if enabled.is_pending {
         view.body.health.add_discard(Discard { enables: true });
     }
@@ -279,9 +289,14 @@ fn last_delivered(after: &str, backlog: Backlog) -> Result<EventId, Problem> {
         (status = 200, body = EndpointView, headers(("ETag" = String))),
     ),
 )]
-pub async fn disable(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
+pub async fn disable(
+    State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
+    at: EndpointPath,
+) -> Result<Tagged<EndpointView>, Problem> {
     service.disable_endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service))
+    let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
+    Ok(EndpointView::tagged(endpoint, &service))
 }
 
 /// Whether the receiver at a changed URL has to answer a challenge, if the operator requires verified URLs.
@@ -320,18 +335,19 @@ impl Service {
         edit: impl Fn(&mut Config, u64) -> Result<(), Problem>,
     ) -> Result<Endpoint, Problem> {
         for _ in 0..UPDATE_ATTEMPTS_MAX {
-            let mut endpoint = self.endpoint(workspace, id).await?;
-            let before = endpoint.config.clone();
+            let (mut endpoint, mut config) = self.endpoint_to_edit(workspace, id).await?;
+            let before = endpoint.config;
             known.check(before.version)?;
             let now_ms = self.now_ms();
-            edit(&mut endpoint.config, now_ms)?;
-            self.complete_locale(workspace, &mut endpoint.config).await?;
-            let is_changed = endpoint.config != before;
+            edit(&mut config, now_ms)?;
+            self.complete_locale(workspace, &mut config).await?;
+            let is_changed = *config != before;
             if is_changed {
-                endpoint.config.version += 1;
-                endpoint.config.updated_ms = now_ms;
+                config.version += 1;
+                config.updated_ms = now_ms;
             }
-            let settings = Settings::of(&endpoint.config);
+            endpoint.config = Config::clone(&config);
+            let settings = Settings::of(&config);
             audit::describe(|details| {
                 details.fields = settings.differences(&Settings::of(&before));
                 details.is_void = !is_changed;
@@ -342,7 +358,7 @@ impl Service {
             if !is_changed {
                 // The request may repeat one whose change a failover can still undo. Storing the same configuration
                 // changes nothing, and succeeds only when that cannot happen.
-                match self.store.put_endpoint(workspace, id, &endpoint.config).await {
+                match self.store.put_endpoint(workspace, id, &config).await {
                     Ok(PutResult::Conflict | PutResult::Missing) => continue,
                     Ok(_) | Err(StoreError::Full(_)) => return Ok(endpoint),
                     Err(error) => return Err(error.into()),
@@ -354,7 +370,7 @@ impl Service {
             if is_unproven && !before.unverified && new_url == NewUrl::Challenged {
                 self.verify_url(workspace, &endpoint).await?;
             }
-            match self.store.put_endpoint(workspace, id, &endpoint.config).await? {
+            match self.store.put_endpoint(workspace, id, &config).await? {
                 PutResult::Conflict if known.is_set() => return Err(known.stale()),
                 PutResult::Conflict => {}
                 put => {
@@ -369,6 +385,7 @@ impl Service {
     /// At most `limit` endpoints of a workspace at a position in the list, which is in the order of their creation.
     pub async fn endpoints_at(
         &self,
+        access: UrlAccess,
         workspace: &WorkspaceId,
         seek: &Seek<(u64, EndpointId)>,
         limit: usize,
@@ -377,47 +394,67 @@ impl Service {
         if let Some(seek) = seek.as_ref().try_map(|(_, id)| ids.iter().position(|other| other == id)) {
             let page = seek.select(ids.into_iter().enumerate(), limit, |(index, _), position| index.cmp(position));
             let page: Vec<_> = page.into_iter().map(|(_, id)| id).collect();
-            return self.endpoints_among(workspace, &page).await;
+            return self.endpoints_among(access, workspace, &page).await;
         }
         // The endpoint at the position was deleted, so the page is found by creation time. Endpoints of the same
         // millisecond may be repeated, but none is left out.
         let same_time = if seek.is_backward() { Ordering::Less } else { Ordering::Greater };
-        let endpoints = self.endpoints(workspace).await?.into_iter();
+        let endpoints = self.endpoints(access, workspace).await?.into_iter();
         Ok(seek.select(endpoints, limit, |endpoint, (created_ms, _)| {
             endpoint.config.created_ms.cmp(created_ms).then(same_time)
         }))
     }
 
     /// Returns an endpoint, or the error `not_found`.
-    pub async fn endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
+    pub async fn endpoint_for(
+        &self,
+        access: UrlAccess,
+        workspace: &WorkspaceId,
+        id: &EndpointId,
+    ) -> Result<Endpoint, Problem> {
         let mut endpoint = self.store.endpoint(workspace, id).await?;
-        chat::mask_for_reader(endpoint.as_mut_slice());
+        access.mask(endpoint.as_mut_slice());
         self.check_egress(endpoint.as_slice()).await;
         endpoint.ok_or_else(Problem::no_endpoint)
     }
 
+    /// The same for code that does not need its URL, which is masked if it is secret.
+    pub(crate) async fn endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
+        self.endpoint_for(UrlAccess::MASKED, workspace, id).await
+    }
+
     /// Returns an endpoint, or an error unless the plan of its workspace includes webhooks.
-    pub async fn entitled_endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
-        let endpoint = self.endpoint(workspace, id).await?;
+    pub async fn entitled_endpoint(
+        &self,
+        access: UrlAccess,
+        workspace: &WorkspaceId,
+        id: &EndpointId,
+    ) -> Result<Endpoint, Problem> {
+        let endpoint = self.endpoint_for(access, workspace, id).await?;
         self.require_plan(workspace).await?;
         Ok(endpoint)
     }
 
     /// All endpoints of a workspace, in the order of their creation.
-    pub async fn endpoints(&self, workspace: &WorkspaceId) -> Result<Vec<Endpoint>, Problem> {
+    pub async fn endpoints(&self, access: UrlAccess, workspace: &WorkspaceId) -> Result<Vec<Endpoint>, Problem> {
         let mut endpoints = self.store.endpoints(workspace).await?;
-        chat::mask_for_reader(&mut endpoints);
+        access.mask(&mut endpoints);
         self.check_egress(&endpoints).await;
         Ok(endpoints)
     }
 
     /// Those of the endpoints that exist.
-    pub async fn endpoints_among(&self, workspace: &WorkspaceId, ids: &[EndpointId]) -> Result<Vec<Endpoint>, Problem> {
+    pub async fn endpoints_among(
+        &self,
+        access: UrlAccess,
+        workspace: &WorkspaceId,
+        ids: &[EndpointId],
+    ) -> Result<Vec<Endpoint>, Problem> {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
         let mut endpoints = self.store.endpoints_among(workspace, ids).await?;
-        chat::mask_for_reader(&mut endpoints);
+        access.mask(&mut endpoints);
         self.check_egress(&endpoints).await;
         Ok(endpoints)
     }

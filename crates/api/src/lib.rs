@@ -53,6 +53,7 @@ pub use access::sessions::CODE_TTL;
 pub use access::staff::StaffGrant;
 pub use access::tokens::{SignedGrant, WorkspaceTokens};
 pub use console::console_options::{AccentColor, ConsoleOptions, Spanish, Theme, Vocabulary};
+pub use endpoints::url_access::UrlAccess;
 pub use problem::{Code, Errors, Problem, ProblemReason};
 pub use service::Service;
 pub use workspace::workspaces::WorkspaceState;

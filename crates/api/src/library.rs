@@ -49,7 +49,7 @@ use crate::setup::sample::EditedSample;
 use crate::workspace::audit_log::AuditFilter;
 use crate::workspace::erasure::{Cursor, ErasureReceipt};
 use crate::workspace::notices::NoticeUrlView;
-use crate::{AdminTokens, Caller, ConsoleOptions, Grant, Problem, Service, SignedGrant, WorkspaceTokens};
+use crate::{AdminTokens, Caller, ConsoleOptions, Grant, Problem, Service, SignedGrant, UrlAccess, WorkspaceTokens};
 
 /// The parts from which the API and the console are served.
 ///
@@ -92,6 +92,21 @@ pub struct Api {
 }
 
 impl Api {
+    /// Returns an endpoint, or the error `not_found`.
+    pub async fn endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
+        Service::new(self).endpoint_for(UrlAccess::WHOLE, workspace, id).await
+    }
+
+    /// At most `limit` endpoints of a workspace at a position in the list, which is in the order of their creation.
+    pub async fn endpoints_at(
+        &self,
+        workspace: &WorkspaceId,
+        seek: &Seek<(u64, EndpointId)>,
+        limit: usize,
+    ) -> Result<Vec<Endpoint>, Problem> {
+        Service::new(self).endpoints_at(UrlAccess::WHOLE, workspace, seek, limit).await
+    }
+
     /// Reads endpoints and keeps their order. Deleted and repeated ones are left out.
     pub async fn read_endpoints(
         &self,
@@ -99,7 +114,7 @@ impl Api {
     ) -> Result<Vec<(WorkspaceId, Endpoint)>, Problem> {
         let service = Service::new(self);
         let omissions = service.omissions();
-        let endpoints = service.readable_endpoints(wanted, &omissions).await;
+        let endpoints = service.readable_endpoints(UrlAccess::WHOLE, wanted, &omissions).await;
         Ok(omissions.finish(endpoints).require_complete()?)
     }
 }
@@ -147,9 +162,6 @@ from_service! {
     ) -> Result<Vec<ResendableEvent>, Problem>;
     async fn recover(workspace: &WorkspaceId, endpoint: &EndpointId, span_ms: Range<u64>) -> Result<u64, Problem>;
     async fn resend_dropped(workspace: &WorkspaceId, endpoint: &EndpointId, events: &[EventId]) -> Result<u64, Problem>;
-    async fn endpoints_at(workspace: &WorkspaceId, seek: &Seek<(u64, EndpointId)>, limit: usize)
-        -> Result<Vec<Endpoint>, Problem>;
-    async fn endpoint(workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem>;
     async fn create_endpoint(workspace: &WorkspaceId, key: &IdempotencyKey, create: Create)
         -> Result<(Endpoint, Option<Problem>), Problem>;
     async fn try_condition(

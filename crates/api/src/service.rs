@@ -15,7 +15,6 @@ use recadero_core::publisher::Publisher;
 use recadero_core::rate_limiter::RateLimiter;
 use recadero_core::rejects::RejectedMessages;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::Store;
 use recadero_core::store::archive::Archive;
 use recadero_core::webhook::Sender;
 use recadero_core::webhook::guard::Guard;
@@ -26,6 +25,7 @@ use crate::console::demo::Demo;
 use crate::endpoints::SWITCHES;
 use crate::endpoints::egress_outage::EgressOutage;
 use crate::endpoints::restored_ids::StoredIds;
+use crate::endpoints::url_access::GuardedStore;
 use crate::history::event_log::EventLogLimits;
 use crate::intake::publish::PublishLimiter;
 use crate::library::Api;
@@ -51,7 +51,7 @@ pub struct Service {
     pub console: Arc<ConsoleOptions>,
     pub demo: Option<Arc<dyn Demo>>,
     pub clock: Clock,
-    pub(crate) store: Arc<dyn Store>,
+    pub(crate) store: GuardedStore,
     pub(crate) archive: Option<Arc<dyn Archive>>,
     pub(crate) sender: Arc<dyn Sender>,
     pub(crate) publisher: Arc<dyn Publisher>,
@@ -92,7 +92,7 @@ impl Service {
             console: api.console,
             demo: api.demo,
             clock: api.clock,
-            store: api.store,
+            store: GuardedStore::new(api.store),
             archive: None,
             sender: api.sender,
             publisher: api.publisher,

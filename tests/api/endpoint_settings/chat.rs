@@ -5,7 +5,9 @@ use std::time::Duration;
 use recadero::webhook::sign::Secret;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::seek::Seek;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
@@ -18,6 +20,7 @@ promises!(
     an_error_that_teams_names_in_the_body_of_a_200_is_a_failure,
     a_channel_needs_no_verification_for_as_long_as_it_has_its_format,
     no_reader_sees_or_finds_the_path_of_a_channel,
+    writers_and_programs_see_and_keep_the_whole_url_of_a_channel,
     no_attempt_shows_a_signature_of_another_body,
     the_console_preselects_the_format_and_offers_it_after_a_refusal,
     discord_is_asked_to_confirm_a_message_unless_200_is_a_failure,
@@ -139,6 +142,36 @@ async fn no_reader_sees_or_finds_the_path_of_a_channel(kind: StoreKind) {
         assert_eq!(service.send_as(staff, "GET", "/v1/endpoints?query=B0/s3", "").await.body["data"], json!([]));
     }
     assert_eq!(service.send_as(&reader, "GET", &path, "").await.body["url"], "https://r.example/open");
+}
+
+async fn writers_and_programs_see_and_keep_the_whole_url_of_a_channel(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = create(&service, SLACK, json!("slack")).await;
+    service.drop_event(&path, "e1").await;
+    let mut responses = vec![service.patch(&path, r#"{"lanes": 2}"#).await];
+    for below in ["/disable", "/enable", "/reveal-secret", "/rotate-secret"] {
+        responses.push(service.post(&format!("{path}{below}"), "{}").await);
+    }
+    for read in [ENDPOINTS, "/v1/endpoints?query=hooks.slack.com", &path, &format!("{path}/events/e1")] {
+        responses.push(service.get(read).await);
+    }
+    let mut browser = Browser::of(&service, "acme", false).await;
+    responses.push(browser.get("/console/workspaces/acme").await);
+    for below in ["", "/settings", "/edit", "/attempts", "/dropped", "/activity", "/events/e1", "/test"] {
+        responses.push(browser.get(&format!("{}{below}", path.replace("/v1", "/console"))).await);
+    }
+    for response in responses {
+        assert!(response.status == 200 && response.text.contains(SLACK), "{response:?}");
+    }
+
+    test(&service, &path, 200, "ok").await;
+    assert_eq!(service.receivers.requests.lock().unwrap().last().unwrap().url.as_str(), SLACK);
+
+    let workspace = WorkspaceId::trusted("acme");
+    let id = EndpointId::trusted(path.rsplit('/').next().unwrap());
+    assert_eq!(service.api.endpoint(&workspace, &id).await.unwrap().config.url, SLACK);
+    assert_eq!(service.api.endpoints_at(&workspace, &Seek::First, 1).await.unwrap()[0].config.url, SLACK);
+    assert_eq!(service.api.read_endpoints(&[(workspace, id)]).await.unwrap()[0].1.config.url, SLACK);
 }
 
 async fn no_attempt_shows_a_signature_of_another_body(kind: StoreKind) {

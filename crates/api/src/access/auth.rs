@@ -18,7 +18,6 @@ use crate::access::operations::{Operation, PUBLISH};
 use crate::access::scopes::Scopes;
 use crate::access::signing_keys::{KeyIndex, SigningKeys};
 use crate::console::console_session::Session;
-use crate::endpoints::chat::MAY_WRITE;
 use crate::serve::{ClientAddress, changes};
 use crate::{Code, Problem, ProblemReason, Service, StaffGrant, audit};
 
@@ -198,8 +197,7 @@ pub async fn perform(
         changes::begin(service, &mut request).await?;
     }
     request.extensions_mut().insert(proof.access().clone());
-    let recorded = audit::record(service, operation, proof.actor(), proof.is_console(), request, next);
-    Ok(MAY_WRITE.scope(proof.access().may_write(), recorded).await)
+    Ok(audit::record(service, operation, proof.actor(), proof.is_console(), request, next).await)
 }
 
 /// The middleware before every route of the API. Responds with 401 without a valid token.

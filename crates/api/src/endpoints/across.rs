@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::State;
+use axum::{Extension, Json};
 use futures_util::{StreamExt, stream};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::{EndpointId, WorkspaceId};
@@ -21,7 +21,7 @@ use utoipa::ToSchema;
 use super::EndpointView;
 use crate::access::auth::Staff;
 use crate::request::page::{Page, Params};
-use crate::{Code, Problem, Service};
+use crate::{Caller, Code, Problem, Service, UrlAccess};
 
 /// The number of workspaces that are read at the same time.
 const CONCURRENT_READS: usize = 16;
@@ -73,6 +73,7 @@ enum Order {
 pub async fn list(
     State(service): State<Arc<Service>>,
     _: Staff,
+    Extension(caller): Extension<Caller>,
     params: Params,
 ) -> Result<Json<Page<FoundEndpoint>>, Problem> {
     params.allow_only(&["limit", "sort", "status", "query"])?;
@@ -91,7 +92,8 @@ pub async fn list(
         Some(_) => return Err(invalid("status", "must be enabled, disabled or paused")),
     };
     let omissions = service.omissions();
-    let endpoints = service.find_endpoints(params.get("query"), status, order, &omissions).await?;
+    let endpoints =
+        service.find_endpoints(UrlAccess::of(&caller), params.get("query"), status, order, &omissions).await?;
     let view = |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &service) };
     let data = endpoints.into_iter().take(params.limit()?).map(view).collect();
     Ok(Json(Page { data, next_cursor: None, incomplete: omissions.is_incomplete() }))
@@ -101,6 +103,7 @@ impl Service {
     /// The endpoints of all workspaces that match a query. Without one, those that come first in the order.
     async fn find_endpoints(
         &self,
+        access: UrlAccess,
         query: Option<&str>,
         status: Option<EndpointStatus>,
         order: Order,
@@ -117,7 +120,7 @@ impl Service {
                 }
             }
         };
-        let mut endpoints = self.readable_endpoints(&found, omissions).await;
+        let mut endpoints = self.readable_endpoints(access, &found, omissions).await;
         endpoints.retain(|(_, endpoint)| status.is_none_or(|status| endpoint.status() == status));
         match order {
             Order::Failing => {}
@@ -131,6 +134,7 @@ impl Service {
     /// those that cannot be read are skipped.
     pub async fn readable_endpoints(
         &self,
+        access: UrlAccess,
         wanted: &[(WorkspaceId, EndpointId)],
         omissions: &Omissions,
     ) -> Vec<(WorkspaceId, Endpoint)> {
@@ -144,7 +148,7 @@ impl Service {
         let read = async |(workspace, ids): (&WorkspaceId, Vec<EndpointId>)| {
             let mut endpoints = omissions.endpoints_among(&*self.store, workspace, &ids).await;
             self.check_egress(&endpoints).await;
-            super::chat::mask_for_reader(&mut endpoints);
+            access.mask(&mut endpoints);
             let keyed = endpoints.into_iter().map(|endpoint| ((workspace.clone(), endpoint.id.clone()), endpoint));
             keyed.collect::<Vec<_>>()
         };

@@ -1,25 +1,10 @@
-//! Endpoints with a chat format: their checks, their language, and who sees their URLs.
-//!
-//! A URL is masked where the service reads its endpoint, so that no response or page can forget it. Whoever gets a masked
-//! configuration cannot store one.
+//! Endpoints with a chat format: their checks, their language and their rate.
 
 use recadero_core::ids::WorkspaceId;
 use recadero_core::settings::pace::Rate;
 use recadero_core::store::records::{Config, Endpoint};
 
 use crate::{Code, Problem, ProblemReason, Service};
-
-tokio::task_local! {
-    /// Whether the caller of the current request can change endpoints.
-    pub(crate) static MAY_WRITE: bool;
-}
-
-/// Masks the URLs of channels, if the current request is that of a reader.
-pub(crate) fn mask_for_reader(endpoints: &mut [Endpoint]) {
-    if MAY_WRITE.try_with(|may_write| !may_write).unwrap_or(false) {
-        endpoints.iter_mut().for_each(|endpoint| endpoint.config.mask_channel_urls());
-    }
-}
 
 /// Refuses what cannot be combined with a chat format.
 pub(super) fn check(config: &Config) -> Result<(), Problem> {

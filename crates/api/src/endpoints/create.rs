@@ -18,7 +18,7 @@ use super::settings::{Settings, Target};
 use crate::request::body::Body;
 use crate::request::idempotency::IdempotencyKey;
 use crate::request::path::WorkspacePath;
-use crate::{Caller, Problem, Service, audit, problem};
+use crate::{Caller, Problem, Service, UrlAccess, audit, problem};
 
 /// Create an endpoint
 ///
@@ -105,7 +105,7 @@ impl Service {
         let request = serde_json::to_string(&create).expect("texts and numbers are JSON");
         let (imported, ignores_plan) = (create.import().fields(), create.ignore_plan);
         let restored_id = create.id.clone().map(EndpointId::trusted);
-        let mut config = self.new_config(create)?;
+        let mut config = self.config_to_create(create)?;
         self.complete_locale(workspace, &mut config).await?;
         Settings::of(&config).require_format(self)?;
         if !ignores_plan {
@@ -135,7 +135,7 @@ impl Service {
                 }
             }
         }
-        Ok((self.endpoint(workspace, &claimed.id).await?, unverified))
+        Ok((self.endpoint_for(UrlAccess::WHOLE, workspace, &claimed.id).await?, unverified))
     }
 }
 

@@ -17,7 +17,7 @@ use crate::request::conditional::{IfMatch, Tagged};
 use crate::request::fields;
 use crate::request::page::Params;
 use crate::request::path::EndpointPath;
-use crate::{Caller, Code, Problem, ProblemReason, Service, problem};
+use crate::{Caller, Code, Problem, ProblemReason, Service, UrlAccess, problem};
 
 /// Options for rotating a secret. Other fields are ignored.
 // The first release does not read this body, so its clients may send any fields.
@@ -55,7 +55,7 @@ pub async fn reveal_secret(
         return Err(Problem::with_field(Code::Forbidden, "export", "requires an admin token")
             .with_reason(ProblemReason::AdminRequired));
     }
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
     let export = if exports { Some(service.export(&at.workspace, &endpoint).await?) } else { None };
     let mut revealed = EndpointView::with_secret(endpoint, &service);
     revealed.body.export = export;

@@ -16,7 +16,7 @@ use recadero_core::store::scans::{Discard, Enabling, Lookup};
 use super::Backlog;
 use crate::request::conditional::IfMatch;
 use crate::serve::admit::{begin_scan, scan_time_left};
-use crate::{Code, Problem, ProblemReason, Service, audit};
+use crate::{Code, Problem, ProblemReason, Service, UrlAccess, audit};
 
 /// How often a workspace may enable and disable endpoints. Each change sends notices, and disabling sends an e-mail
 /// too. The notices of all workspaces of a partition are sent one after the other. The burst is large enough to disable
@@ -57,7 +57,7 @@ impl Service {
         endpoint: &EndpointId,
         backlog: Backlog,
     ) -> Result<Enabled, Problem> {
-        let before = self.entitled_endpoint(workspace, endpoint).await?;
+        let before = self.entitled_endpoint(UrlAccess::WHOLE, workspace, endpoint).await?;
         if before.disabled.is_some() {
             self.limit_change_rate(workspace)?;
         }
@@ -113,7 +113,7 @@ impl Service {
         endpoint: &EndpointId,
         after: &EventId,
     ) -> Result<u64, Problem> {
-        let before = self.entitled_endpoint(workspace, endpoint).await?;
+        let before = self.entitled_endpoint(UrlAccess::WHOLE, workspace, endpoint).await?;
         let enabled_already = || {
             let detail = "the endpoint is enabled already or is discarding its backlog, so nothing was removed; after is for a \
                           disabled endpoint";

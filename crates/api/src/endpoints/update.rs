@@ -13,7 +13,7 @@ use super::{EndpointView, NewUrl};
 use crate::request::body::Body;
 use crate::request::conditional::{IfMatch, Tagged};
 use crate::request::path::EndpointPath;
-use crate::{Caller, Problem, Service, problem};
+use crate::{Caller, Problem, Service, UrlAccess, problem};
 
 /// Update an endpoint
 ///
@@ -92,6 +92,6 @@ impl Service {
         let edit = |config: &mut Config, now_ms| Settings::apply(self, config, &patch, Target::Stored, now_ms);
         self.update_config_with(workspace, id, known, new_url, edit).await?;
         // Read again, because the change can affect the endpoint's health.
-        self.endpoint(workspace, id).await
+        self.endpoint_for(UrlAccess::WHOLE, workspace, id).await
     }
 }

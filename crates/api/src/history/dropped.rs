@@ -24,7 +24,7 @@ use crate::request::body::Body;
 use crate::request::page::{Page, PageParams, Params, TimeSpanParams};
 use crate::request::path::{EndpointPath, EventPath};
 use crate::request::time;
-use crate::{Code, Problem, Service, audit};
+use crate::{Code, Problem, Service, UrlAccess, audit};
 
 /// The number of dropped events that are resent in one step of a recovery.
 const STEP_EVENTS: usize = 200;
@@ -177,7 +177,7 @@ pub async fn recover(
     }
     let since_ms = recover.since.map(|since| time::unix_ms("since", &since)).transpose()?;
     let until_ms = recover.until.map(|until| time::unix_ms("until", &until)).transpose()?;
-    service.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+    service.entitled_endpoint(UrlAccess::MASKED, &at.workspace, &at.endpoint).await?;
     let span_ms = since_ms.unwrap_or(0)..until_ms.unwrap_or(u64::MAX);
     let resent = service.recover(&at.workspace, &at.endpoint, span_ms).await?;
     if resent == 0 {
@@ -242,7 +242,7 @@ impl Service {
     /// Resends an event, if the workspace's plan includes webhooks. Returns the endpoint, or `None` if the event is not in
     /// its list of dropped events.
     pub async fn resend_if_dropped(&self, at: &EventPath) -> Result<Option<Endpoint>, Problem> {
-        let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+        let endpoint = self.entitled_endpoint(UrlAccess::MASKED, &at.workspace, &at.endpoint).await?;
         if self.resend_dropped(&at.workspace, &at.endpoint, std::slice::from_ref(&at.event)).await? == 0 {
             audit::describe_void();
             return Ok(None);

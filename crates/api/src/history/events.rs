@@ -28,7 +28,7 @@ use self::queue_place::QueuePlaceView;
 use crate::access::scopes::Scopes;
 use crate::history::attempts::AttemptView;
 use crate::request::path::{EndpointPath, EventPath};
-use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
+use crate::{Caller, Code, Problem, ProblemReason, Service, UrlAccess, audit, problem};
 
 /// How often an event is read from the archive for a resend, if erasures in its workspace come in between.
 const READS_PER_RESEND_MAX: usize = 4;
@@ -177,7 +177,7 @@ pub fn visible_headers(
 impl Service {
     /// What the API shows of an event. Its payload is hidden from callers who may not read it.
     pub(crate) async fn event_view(&self, caller: &Caller, at: EventPath) -> Result<EventView, Problem> {
-        let config = self.endpoint(&at.workspace, &at.endpoint).await?.config;
+        let config = self.endpoint_for(UrlAccess::of(caller), &at.workspace, &at.endpoint).await?.config;
         let mut answer = self.history(&at.workspace).event(&at.endpoint, &at.event).await?;
         let Some(EventRecord { event_type, state, located, attempts }) = answer.rows.pop() else {
             return Err(Problem::no_event().followed_by(&super::event_log::sentence_on_gaps(&answer.missing.gaps())));
@@ -237,7 +237,7 @@ impl Service {
 
     /// Resends an event, if the workspace's plan includes webhooks. Returns the endpoint.
     pub async fn resend(&self, at: &EventPath) -> Result<Endpoint, Problem> {
-        let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+        let endpoint = self.entitled_endpoint(UrlAccess::MASKED, &at.workspace, &at.endpoint).await?;
         self.resend_event(&at.workspace, &at.endpoint, at.event.clone()).await?;
         Ok(endpoint)
     }

@@ -24,7 +24,7 @@ use crate::document::schemas;
 use crate::history::attempts::AttemptView;
 use crate::request::body::Body;
 use crate::request::path::EndpointPath;
-use crate::{Code, Problem, ProblemReason, Service, problem};
+use crate::{Code, Problem, ProblemReason, Service, UrlAccess, problem};
 
 /// The maximum number of test events in progress at once. More are refused, so that endpoints that hang cannot use up
 /// the API's permits.
@@ -104,7 +104,7 @@ impl Service {
             Problem::with_field(Code::InvalidEventType, "event_type", sentence)
                 .with_reason(ProblemReason::NoSampleEvent { event_type: event_type.to_owned() })
         })?;
-        let endpoint = self.endpoint(workspace, id).await?;
+        let endpoint = self.endpoint_for(UrlAccess::WHOLE, workspace, id).await?;
         if endpoint.config.unverified {
             let detail = "the URL of the endpoint is not verified; enable the endpoint first";
             return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::EndpointUnverified));

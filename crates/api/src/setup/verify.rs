@@ -32,7 +32,7 @@ use crate::library::Api;
 use crate::request::body::Body;
 use crate::request::path::EndpointPath;
 use crate::request::time;
-use crate::{Code, Problem, Service};
+use crate::{Code, Problem, Service, UrlAccess};
 
 /// A request as a receiver got it.
 #[derive(Deserialize)]
@@ -249,7 +249,7 @@ impl Service {
         body: Bytes,
         received_ms: u64,
     ) -> Result<Diagnosis, Problem> {
-        let config = self.endpoint(workspace, id).await?.config;
+        let config = self.endpoint_for(UrlAccess::WHOLE, workspace, id).await?.config;
         let evidence = Evidence {
             signature: self.policy.signature.as_deref().map(|it| Arc::new(it.for_url(&config.url).into_owned())),
             headers,

@@ -119,7 +119,7 @@ async fn list(
 ) -> Result<Response, Problem> {
     let (texts, mut query) = (page.texts, LogQuery::of(&params)?);
     let seek = list_page::seek(&params, Position::parse)?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Attempts).await?;
     let path = &tab.path;
@@ -234,7 +234,7 @@ async fn count_new(
 ) -> Result<Response, Problem> {
     let query = LogQuery::of(&params)?;
     let after = params.get("after").and_then(|after| after.parse().ok()).unwrap_or(0);
-    let config = service.endpoint(&at.workspace, &at.endpoint).await?.config;
+    let config = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
     let newest = service.attempts(&at.workspace, &at.endpoint, &query.filter(&config), None, NEW_MAX + 1).await?;
     let count = newest.iter().filter(|attempt| attempt.number > after).count();
     let text = (page.texts.log.new_attempts)(count.min(NEW_MAX), count > NEW_MAX);

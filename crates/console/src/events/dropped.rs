@@ -102,7 +102,7 @@ async fn list(
     params: Params,
 ) -> Result<Response, Problem> {
     let (seek, filters): (Seek<u64>, _) = (list_page::seek(&params, |text| text.parse().ok())?, Filters::of(&params)?);
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = page.texts;
     let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Dropped).await?;

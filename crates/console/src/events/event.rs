@@ -116,7 +116,7 @@ async fn event(
     if !page.may_read_payloads() {
         audit::describe_void();
     }
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let Answer { mut rows, missing, .. } = service.history(&at.workspace).event(&at.endpoint, &at.event).await?;
     let record = rows.pop().ok_or_else(|| not_found(&service))?;
     let wait = Wait::of(&endpoint, record.located.as_ref(), record.attempts.first());

@@ -230,7 +230,7 @@ async fn rows(
     let mut ids: Vec<_> = events.iter().flat_map(|event| &event.deliveries).map(|it| it.endpoint.clone()).collect();
     ids.sort();
     ids.dedup();
-    let endpoints = service.endpoints_among(workspace, &ids).await?;
+    let endpoints = service.endpoints_among(page.url_access(), workspace, &ids).await?;
     let name = |id: &EndpointId| match endpoints.iter().find(|endpoint| endpoint.id == *id) {
         Some(endpoint) => WebhookName::of(&endpoint.config).text(),
         None => texts.workspace_events.deleted_webhook.to_owned(),

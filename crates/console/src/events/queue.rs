@@ -70,7 +70,7 @@ async fn queue(
     params: Params,
 ) -> Result<Response, Problem> {
     let texts = page.texts;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Queue).await?;
     let href = |cursor: &str| format!("{}/queue?{}", tab.path, url_query([("cursor", cursor)]));

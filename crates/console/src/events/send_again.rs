@@ -102,7 +102,7 @@ async fn replay(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let endpoint = service.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.entitled_endpoint(page.url_access(), &at.workspace, &at.endpoint).await?;
     let mut selection = Selection::of(&form)?;
     let history = service.history(&at.workspace);
     if !form.get("list").is_empty() && selection.has_period_of_drops() {

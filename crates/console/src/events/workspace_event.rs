@@ -113,7 +113,7 @@ async fn event(
     deliveries.sort_by_key(|(_, state)| matches!(state, None | Some(history::EventState::Delivered)));
     deliveries.truncate(WEBHOOKS_MAX);
     let ids: Vec<_> = deliveries.iter().map(|(id, _)| id.clone()).collect();
-    let endpoints = service.endpoints_among(&workspace, &ids).await?;
+    let endpoints = service.endpoints_among(page.url_access(), &workspace, &ids).await?;
 
     let read = async |(index, (id, state)): (usize, (EndpointId, Option<history::EventState>))| {
         let endpoint = endpoints.iter().find(|endpoint| endpoint.id == id);
@@ -137,7 +137,8 @@ async fn event(
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
         (WebhookName::of(&endpoint.config), path, reason_without(texts, &endpoint, &event))
     };
-    let others = service.endpoints_among(&workspace, &other_ids).await?.into_iter().map(other).collect();
+    let others =
+        service.endpoints_among(page.url_access(), &workspace, &other_ids).await?.into_iter().map(other).collect();
     let payload = payload.filter(|_| page.may_read_payloads());
     audit::describe(|details| details.is_void = payload.is_none());
     let name = event_names::name(texts, &service.event_types, &event.event_type);

@@ -8,7 +8,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use recadero_api::access::scopes::Scopes;
 use recadero_api::console::console_session::Session;
-use recadero_api::{Caller, Problem, Service, WorkspaceState};
+use recadero_api::{Caller, Problem, Service, UrlAccess, WorkspaceState};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::parsing::text::{escape_invisible, is_invisible};
 use recadero_core::settings::policy::MailServer;
@@ -118,6 +118,11 @@ impl Page {
 
     pub fn may_write(&self) -> bool {
         self.context.session.as_ref().is_some_and(|session| session.access().may_write())
+    }
+
+    /// Whether the user sees the URLs of chat channels.
+    pub fn url_access(&self) -> UrlAccess {
+        self.context.session.as_ref().map_or(UrlAccess::MASKED, |session| UrlAccess::of(session.access()))
     }
 
     pub fn may_read_payloads(&self) -> bool {

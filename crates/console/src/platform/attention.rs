@@ -137,9 +137,9 @@ async fn needs_attention(
     let path = format!("{}/trouble", page.base());
     let omissions = service.omissions();
     let overview = service.overview(LIST_MAX, &omissions).await?;
-    let mut disabled = service.readable_endpoints(&overview.disabled, &omissions).await;
+    let mut disabled = service.readable_endpoints(page.url_access(), &overview.disabled, &omissions).await;
     disabled.retain(|(_, endpoint)| endpoint.disabled.is_some());
-    let mut failing = service.readable_endpoints(&overview.suspect, &omissions).await;
+    let mut failing = service.readable_endpoints(page.url_access(), &overview.suspect, &omissions).await;
     failing.retain(|(_, endpoint)| endpoint.disabled.is_none());
     let oldest_ms = disabled.iter().chain(&failing).filter_map(|(_, endpoint)| endpoint.oldest_ms).min();
     let oldest = oldest_ms.map_or(texts.terms.none.to_owned(), |at_ms| Age::new(at_ms, service.now_ms()).text());

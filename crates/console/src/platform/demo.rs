@@ -59,7 +59,7 @@ async fn show_demo(page: Page, Shared(service): Shared<Arc<Service>>) -> Result<
     let texts = page.texts;
     let receivers = demo.receivers();
     let ids: Vec<_> = receivers.iter().map(|receiver| receiver.endpoint.clone()).collect();
-    let endpoints = service.endpoints_among(&workspace, &ids).await?;
+    let endpoints = service.endpoints_among(page.url_access(), &workspace, &ids).await?;
     let mut rows = Vec::new();
     for receiver in receivers {
         // The user may have deleted the endpoint.

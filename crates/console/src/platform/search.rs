@@ -99,7 +99,7 @@ async fn search(
             events.push((workspace_event::path(&workspace, &event), link));
         }
     }
-    let endpoints = service.readable_endpoints(&found.endpoints, &omissions).await;
+    let endpoints = service.readable_endpoints(page.url_access(), &found.endpoints, &omissions).await;
     let webhooks: Vec<_> = endpoints.iter().map(|(workspace, endpoint)| Webhook::of(workspace, endpoint)).collect();
     if is_first_step && found.workspaces.is_empty() {
         let is_whole = found.next.is_none() && !omissions.is_incomplete();

@@ -69,7 +69,7 @@ async fn accept(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let config = service.endpoint(&at.workspace, &at.endpoint).await?.config;
+    let config = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
     let current = config.success_under(&service.policy);
     let status = form.get("status").parse().unwrap_or(0);
     if current.accepts(status) {

@@ -213,7 +213,7 @@ async fn show_current(
     params: Params,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let config = service.endpoint(&at.workspace, &at.endpoint).await?.config;
+    let config = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let mut fields = Fields::from_config(&service.event_types, &config);
     if let Some(offered) = params.get("format").and_then(BodyFormat::parse) {
@@ -230,7 +230,7 @@ async fn edit(
     form: FormData,
 ) -> Result<Response, Problem> {
     let mut fields = Fields::from_form(&service.event_types, &form);
-    let current = service.endpoint(&at.workspace, &at.endpoint).await?.config;
+    let current = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
     fields.prefer_typed_events(&service.event_types, current.events.iter().any(|event| event.as_str() != ALL_EVENTS));
     let version: u64 = form.get("key").parse().unwrap_or_default();
     let mut errors = Errors::default();

@@ -29,7 +29,7 @@ pub async fn redirect(service: &Service, page: &Page, at: &EndpointPath) -> Resu
 }
 
 async fn show_once(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let is_first = match &page.context.session {
         Some(session) => session.take_single_view(&service, &endpoint_path(&at)).await?,
         None => false,

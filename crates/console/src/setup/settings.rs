@@ -73,7 +73,7 @@ pub fn routes() -> Router<Arc<Service>> {
 
 async fn settings(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     let texts = page.texts;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let rate = service.rate_in_force(&at.workspace, &endpoint).await?;
     let header_names: Vec<_> = endpoint.config.headers.iter().map(|(name, _)| name.as_str()).collect();

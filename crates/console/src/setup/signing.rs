@@ -131,7 +131,7 @@ async fn check(
 }
 
 async fn show_page(service: &Service, page: Page, at: &EndpointPath, check: Check) -> Result<Response, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(service, &at.workspace).await?;
     Ok(show(&SigningPage {
         texts: page.texts,

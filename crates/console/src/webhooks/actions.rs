@@ -35,7 +35,7 @@ async fn ask_disable(
     params: Params,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let back = origin(&at, params.get("from"));
     if endpoint.disabled.is_some() {
         return Ok(Flash::warning(page.texts.settings.already_disabled).redirect(&page, &back));
@@ -56,7 +56,7 @@ async fn disable(
 
 async fn ask_rotate(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     Ok(questions::rotate(page, &at, &endpoint, service.now_ms()))
 }
@@ -76,7 +76,7 @@ async fn rotate(
 }
 
 async fn reveal_secret(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     Ok(secret::page(&service, page, &at.workspace, &endpoint, secret::Occasion::SecretRevealed))
 }
@@ -87,7 +87,7 @@ async fn finish_rotation(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let secrets = service.endpoint(&at.workspace, &at.endpoint).await?.config.secrets;
+    let secrets = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config.secrets;
     // If the form is sent twice, the rotation is already finished, and both responses are the same.
     if secrets.overlap_until_ms(service.now_ms()).is_some() {
         let version = IfMatch::version(form.get("version").parse().unwrap_or_default());
@@ -104,7 +104,7 @@ async fn ask_delete(
     params: Params,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     Ok(questions::delete(page, &at, &endpoint, origin(&at, params.get("from"))))
 }

@@ -15,7 +15,7 @@ use recadero_api::endpoints::{Backlog, Enabled};
 use recadero_api::history::attempts::Filter;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::{Code, Problem, Service, audit};
+use recadero_api::{Code, Problem, Service, UrlAccess, audit};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::reporting::audit::AuditAction;
@@ -74,7 +74,7 @@ async fn ask(
 ) -> Result<Response, Problem> {
     page.require_write()?;
     service.require_plan(&at.workspace).await?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let back = origin(&at, params.get("from"));
     if endpoint.disabled.is_none() {
         return Ok(page.context.redirect(&back));
@@ -164,7 +164,7 @@ async fn enable(
         "discard" => Backlog::Discard,
         _ => Backlog::Deliver,
     };
-    let before = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let before = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let back = origin(&at, Some(form.get("from")));
     if let Some(discard) = service.discard(&at.workspace, &before).await? {
         audit::describe_void();
@@ -214,7 +214,7 @@ async fn await_first_event(service: &Service, at: &EndpointPath, before: &Endpoi
     let is_new = |attempt: &Attempt| Some(attempt.number) > known;
     let deadline = Instant::now() + (before.config.timeout_under(&service.policy) + WORKER_DELAY_MAX).min(WAIT_MAX);
     while Instant::now() < deadline {
-        let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+        let endpoint = service.endpoint_for(UrlAccess::MASKED, &at.workspace, &at.endpoint).await?;
         if let Some(last) = endpoint.last_attempt.filter(is_new) {
             // Other attempts may have followed the first one since the last poll.
             let earlier = service

@@ -51,7 +51,7 @@ async fn endpoint(
     params: Params,
 ) -> Result<Response, Problem> {
     let texts = page.texts;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let live = Live::find(&service, &page, &at.workspace, &endpoint).await?;
     let tab = EndpointTab::new(&page, &at, &endpoint, live.state, Tab::Overview);

@@ -110,7 +110,8 @@ async fn list(
     let path = format!("{}/workspaces/{workspace}", page.base());
     let href = |sort, cursor: &str| format!("{path}?{}", selection.to_query(sort, cursor));
     let total = service.endpoint_ids(&workspace).await?.len();
-    let (endpoints, matches) = selection.read(&service, &workspace, &seek, PAGE_ROWS + 1, total).await?;
+    let (endpoints, matches) =
+        selection.read(&service, page.url_access(), &workspace, &seek, PAGE_ROWS + 1, total).await?;
     let Some(list) = ListPage::new(&seek, endpoints, PAGE_ROWS, |(position, _)| position.to_text()) else {
         return Ok(page.context.redirect_back(&href(selection.sort, "")));
     };

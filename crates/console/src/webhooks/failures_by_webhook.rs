@@ -38,7 +38,7 @@ pub async fn describe(
     counts.retain(|(_, count)| *count > 0);
     counts.sort_by_key(|(_, count)| Reverse(*count));
     let ids: Vec<_> = counts.iter().map(|(id, _)| id.clone()).collect();
-    let endpoints = service.endpoints_among(workspace, &ids).await?;
+    let endpoints = service.endpoints_among(page.url_access(), workspace, &ids).await?;
     let texts = &page.texts.quota;
     let name = WebhookName::of(&endpoint.config);
     let mut shares = vec![format!("{} {own}", texts.this_webhook)];

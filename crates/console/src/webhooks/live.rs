@@ -83,7 +83,7 @@ async fn poll(
     Shared(service): Shared<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let mut live = Live::find(&service, &page, &at.workspace, &endpoint).await?;
     if params.get("state") != Some(live.state.as_str()) {
         let head = EndpointHead::new(&page, &at.workspace, &endpoint, live.state, Tab::Overview);

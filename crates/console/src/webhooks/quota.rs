@@ -120,7 +120,7 @@ async fn shares(
 ) -> Result<Vec<Share>, Problem> {
     let is_current = |id: &EndpointId| current.is_some_and(|current| current.id == *id);
     let others: Vec<_> = counts.iter().map(|(id, _)| id.clone()).filter(|id| !is_current(id)).collect();
-    let others = service.endpoints_among(workspace, &others).await?;
+    let others = service.endpoints_among(page.url_access(), workspace, &others).await?;
     let current_name = current.map(|current| WebhookName::of(&current.config));
     let share = |(id, count): (EndpointId, u32)| {
         if is_current(&id) {

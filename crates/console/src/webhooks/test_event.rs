@@ -97,7 +97,7 @@ async fn choose(
     params: Params,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let event_type = params.get("event_type").unwrap_or_else(|| sample_type(&service, &endpoint.config.events));
     let event = Draft::sample(&service, event_type, "test");
     let page = page.in_workspace(&service, &at.workspace).await?;
@@ -110,7 +110,7 @@ async fn send(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let mut page = page.in_workspace(&service, &at.workspace).await?;
     let (texts, mut event) = (page.texts, Draft::of(&service, &form));
     let edited = event.edited(&service);

@@ -111,7 +111,7 @@ async fn list_endpoint(
     State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Activity).await?;
     list(&service, &caller, page, Some(&at.workspace), Some((tab, &at.endpoint)), &params).await
@@ -141,7 +141,7 @@ async fn list(
         return Ok(page.context.redirect_back(&href("")));
     };
     let names = match workspace.filter(|_| endpoint.is_none()) {
-        Some(workspace) => webhook_names(service, workspace, &list.rows).await?,
+        Some(workspace) => webhook_names(service, &page, workspace, &list.rows).await?,
         None => BTreeMap::new(),
     };
     let log = AuditLog {
@@ -166,11 +166,12 @@ async fn list(
 
 async fn webhook_names(
     service: &Service,
+    page: &Page,
     workspace: &WorkspaceId,
     rows: &[AuditRow],
 ) -> Result<BTreeMap<EndpointId, WebhookName>, Problem> {
     let ids: BTreeSet<_> = rows.iter().filter_map(|row| row.entry.endpoint.clone()).collect();
-    let endpoints = service.endpoints_among(workspace, &Vec::from_iter(ids)).await?;
+    let endpoints = service.endpoints_among(page.url_access(), workspace, &Vec::from_iter(ids)).await?;
     Ok(endpoints.into_iter().map(|endpoint| (endpoint.id, WebhookName::of(&endpoint.config))).collect())
 }
 

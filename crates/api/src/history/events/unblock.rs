@@ -14,7 +14,7 @@ use recadero_core::store::retrying_lane::RetryingLane;
 
 use super::EventView;
 use crate::request::path::EventPath;
-use crate::{Caller, Code, Problem, ProblemReason, Service, problem};
+use crate::{Caller, Code, Problem, ProblemReason, Service, UrlAccess, problem};
 
 /// Retry an event now
 ///
@@ -72,7 +72,7 @@ pub async fn skip(
 impl Service {
     /// Retries an event now, or skips it. Fails if the event waits for something else, or does not wait.
     pub async fn unblock(&self, at: &EventPath, how: Unblock) -> Result<(), Problem> {
-        let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+        let endpoint = self.entitled_endpoint(UrlAccess::MASKED, &at.workspace, &at.endpoint).await?;
         let retrying = self.store.retrying(&at.workspace, &at.endpoint, PAGE_ROWS_MAX).await?;
         let mut lane =
             retrying.iter().find(|retrying| retrying.event == at.event).map(|retrying| retrying.lane.clone());

@@ -69,8 +69,12 @@ pub async fn find(
         }
         Some(Delivery { webhook: WebhookName::of(&endpoint.config), latest })
     };
-    let mut deliveries: Vec<_> =
-        service.endpoints_among(&at.workspace, &ids).await?.into_iter().filter_map(delivery).collect();
+    let mut deliveries: Vec<_> = service
+        .endpoints_among(page.url_access(), &at.workspace, &ids)
+        .await?
+        .into_iter()
+        .filter_map(delivery)
+        .collect();
     deliveries.sort_by_key(|delivery| delivery.webhook.text());
     let searched = (count > ENDPOINTS_MAX).then(|| (page.texts.event.elsewhere_searched)(ENDPOINTS_MAX, count));
     Ok(Elsewhere { deliveries, searched })

@@ -35,7 +35,7 @@ async fn retry(page: Page, at: EventPath, State(service): State<Arc<Service>>) -
 
 async fn ask_skip(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = &page.texts.event;
     let name = WebhookName::of(&endpoint.config).text();
@@ -73,7 +73,7 @@ async fn skip(
     form: FormData,
 ) -> Result<Response, Problem> {
     service.unblock(&at, Unblock::Skip).await?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     if endpoint.disabled.is_some() {
         let parent = EndpointPath { workspace: at.workspace, endpoint: at.endpoint };
         let flash = if form.get("enable") == "true" && is_disabled_by_failures(&endpoint) {

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::request::page::Params;
-use recadero_api::{Problem, Service};
+use recadero_api::{Problem, Service, UrlAccess};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
@@ -169,6 +169,7 @@ impl Selection {
     pub async fn read(
         &self,
         service: &Service,
+        access: UrlAccess,
         workspace: &WorkspaceId,
         seek: &Seek<Position>,
         limit: usize,
@@ -187,9 +188,9 @@ impl Selection {
         let endpoints = match is_plain {
             true => {
                 let seek = seek.as_ref().try_map(|position| Some((position.value?, position.id.clone())));
-                service.endpoints_at(workspace, &seek.unwrap_or(Seek::First), limit).await?
+                service.endpoints_at(access, workspace, &seek.unwrap_or(Seek::First), limit).await?
             }
-            false => service.endpoints(workspace).await?,
+            false => service.endpoints(access, workspace).await?,
         };
         let endpoints = endpoints.into_iter().filter(|endpoint| self.matches_text(endpoint));
         let selected: Vec<_> =

@@ -36,7 +36,7 @@ impl Config {
         self.format.is_chat() || self.chat_until_version.is_some_and(|last| row.config_version <= last)
     }
 
-    /// Masks every URL that may be that of a channel, whose path is its password. The result must not be stored.
+    /// Masks every URL that may be that of a channel, whose path is its password.
     pub fn mask_channel_urls(&mut self) {
         if self.format.is_json() && self.chat_until_version.is_none() {
             return;
