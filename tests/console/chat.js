@@ -38,7 +38,11 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
 
     before(async () => {
         names = await startNameServer();
-        service = await Service.serve({ RECADERO_NAME_SERVERS: `127.0.0.1:${names.address().port}`, RECADERO_VERIFY_URLS: "true" });
+        service = await Service.serve({
+            RECADERO_NAME_SERVERS: `127.0.0.1:${names.address().port}`,
+            RECADERO_VERIFY_URLS: "true",
+            RECADERO_CHAT_LINK: "https://app.example/{workspace}/inbox/{contact.id}",
+        });
         channel = Object.assign(await Receiver.start(), { responseBody: "ok" });
         const { port } = new URL(channel.url);
         await service.api("POST", `${await service.putWorkspace("other")}/endpoints`, { url: `http://chat.test:${port}/`, events: ["*"] });
@@ -63,6 +67,7 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
         assert.equal(await page.getByLabel("Format").inputValue(), "slack");
         await page.getByRole("checkbox", { name: "New Incoming Message" }).check();
         await page.getByText('Ana Lim on Facebook: "hi"').waitFor();
+        await page.getByText("https://app.example/acme/inbox/1").waitFor();
         await page.getByText("This channel gets at most 1 event per second").waitFor();
         await checkPage("chat-form");
         await page.getByLabel("Language of the messages").selectOption("es");
@@ -75,7 +80,7 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
         await checkPage("chat-tested");
         assert.equal(lastText(), 'Prueba con datos inventados · Nuevo mensaje entrante · Ana Lim por Facebook: "hi"');
         await service.publish("acme", { event_type: "message.received", contact: { id: 2, firstName: "Eva" } });
-        await until("the message to arrive", async () => lastText() === "Nuevo mensaje entrante · Eva");
+        await until("the message to arrive", async () => lastText() === "Nuevo mensaje entrante · Eva\nhttps://app.example/acme/inbox/2");
     });
 
     it("a deleted channel is explained", async () => {
