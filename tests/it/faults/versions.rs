@@ -4,9 +4,9 @@
 //! test with two actual releases.
 
 mod archive;
-mod replays;
-mod moves;
 mod found_pace;
+mod moves;
+mod replays;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};

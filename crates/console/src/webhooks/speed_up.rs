@@ -63,7 +63,7 @@ pub fn routes() -> Router<Arc<Service>> {
 }
 
 async fn offer(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let forecast = service.forecast(&at.workspace, &endpoint).await?;
     let lag = service.lag(&at.workspace, &endpoint, forecast).await;
     // The link in an e-mail may be old. The overview says what the state is.
@@ -119,7 +119,7 @@ async fn set_lanes(
 ) -> Result<Response, Problem> {
     // What is not a number becomes 0, which the service refuses.
     let lanes = form.get("lanes").parse().unwrap_or(0);
-    let version = service.endpoint(&at.workspace, &at.endpoint).await?.config.version;
+    let version = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config.version;
     let patch = Patch { lanes: Some(lanes), ..Patch::default() };
     service.update_endpoint(&at.workspace, &at.endpoint, &IfMatch::version(version), patch).await?;
     Ok(Flash::success((page.texts.speed_up.lanes_set)(lanes)).redirect(&page, &endpoint_path(&at)))

@@ -6,11 +6,12 @@ use recadero::store::lease::{Commit, NextStep, Pool};
 use recadero::store::records::{LANE_GENERATIONS_MAX, PutResult, ResendFrom};
 use recadero::store::restore::restore;
 use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::{ContactHash, LaneId};
 use recadero_core::store::moves::{MoveProgress, MoveStep};
 
 use crate::store::backends::Open;
-use crate::store::store_fixture::{MINUTE, StoreFixture, ep, erase_contact, ev, lane_of, ws};
+use crate::store::store_fixture::{MINUTE, StoreFixture, ep, erase_contact, ev, failed, lane_of, ws};
 
 promises! {
     waiting_events_move_to_the_new_lanes_and_keep_their_numbers,
@@ -196,7 +197,7 @@ async fn an_erasure_finds_the_events_on_both_sides_of_a_move(open: &Open) {
 async fn a_restored_event_comes_before_the_moved_ones_of_its_contact(open: &Open) {
     let fixture = backlog(open, 1, 6, 2).await;
     let lease = fixture.lease(&lane_of("w", "ep_a", 1, 0)).await;
-    fixture.store.commit(&Commit { next: AfterFailure::Drop, ..fixture.commit_of(&lease, failed()) }).await.unwrap();
+    fixture.store.commit(&[Commit { next: AfterFailure::Drop, ..fixture.commit_of(&lease, failed()) }]).await.unwrap();
     assert_eq!(fixture.dropped_ids("ep_a").await, ["1"]);
     fixture.disable("ep_a").await;
     fixture.change_lanes("ep_a", 2).await;
