@@ -52,7 +52,11 @@ impl Throttling {
             }
             pace.start = Some(GentleStart { failures: self.halvings, ..found });
         } else if self.begins_pacing(now_ms) {
-            pace.start.get_or_insert(GentleStart { pace: 1, delivered: 0, steady_until_ms: 0, failures: 0 });
+            if pace.start.is_none() {
+                pace.start = Some(GentleStart { pace: 1, delivered: 0, steady_until_ms: now_ms, failures: 0 });
+                pace.taken_until_us = pace.taken_until_us.max(now_ms * 1_000);
+                return Self { halvings: 0, ..next };
+            }
         } else {
             pace.record_failure(now_ms);
             return next;

@@ -54,8 +54,14 @@ end
 function Pace.lower_found(endpoint, halvings)
   local health = endpoint.health
   local previous_us = Health.token_interval_us(health)
-  health.start_pace, health.start_failures = math.max(health.start_pace, 1), halvings
-  Pace.slow_down(endpoint, previous_us)
+  health.start_failures = halvings
+  if health.start_pace == 0 then
+    health.start_pace = 1
+    Health.renew_tokens(endpoint, previous_us)
+    health.taken_until_us = math.max(health.taken_until_us, now * 1000)
+  else
+    Pace.slow_down(endpoint, previous_us)
+  end
   halvings = health.start_failures
   -- This is the state that `Health.has_found_pace` recognises.
   health.start_failures, health.steady_until_ms = 0, math.max(health.steady_until_ms, now)
