@@ -460,7 +460,7 @@ pub struct Rules {
     pub all_includes_unknown: bool,
     #[command(flatten)]
     pub catalogue: Catalogue,
-    /// Link from a chat message to its subject, such as `https://app.example.com/{workspace}/inbox/{contact.id}`
+    /// Link from a chat message to its subject, such as https://app.example.com/{workspace}/inbox/{contact.id}
     ///
     /// `{workspace}` is the id of the workspace. Other placeholders are paths in the event, and the sample of some event type
     /// must have each of them. A type's own `link` in the file of event types replaces this one.

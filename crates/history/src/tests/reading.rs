@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
+
 use recadero_core::clock::Clock;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::Telemetry;
@@ -14,7 +15,7 @@ use recadero_core::store::archive::{
 use recadero_core::store::event_log::{EventPage, EventQuery, LoggedEvent};
 use recadero_core::store::history::EventState;
 use recadero_core::store::journal::Gap;
-use recadero_core::store::records::{Config, Endpoint};
+use recadero_core::store::records::{AttemptRow, Config, Endpoint};
 use recadero_core::store::replays::ReplayFilter;
 use recadero_core::store::{Result, Store};
 use recadero_memory::store::MemoryStore;
@@ -108,7 +109,9 @@ impl Installation {
         let id = EndpointId::trusted("ep_1");
         store.put_endpoint(&workspace, &id, &Config { created_ms: 50, ..Config::for_tests() }).await.unwrap();
         for number in 1..=count {
-            assert_eq!(store.record_test(&workspace, &id, &attempt(number).row).await.unwrap(), Some(number));
+            // The store takes an equal row for a repeat.
+            let row = AttemptRow { duration_ms: number, ..attempt(number).row };
+            assert_eq!(store.record_test(&workspace, &id, &row).await.unwrap(), Some(number));
         }
         let endpoint = store.endpoint(&workspace, &id).await.unwrap().unwrap();
         let now_ms = clock.unix_ms();

@@ -8,18 +8,31 @@
 -- `RESENT_DROP_SUFFIX` follows that of a resent copy, whose event may have been delivered.
 --
 -- A limit drops hundreds of events in a step, while the intake waits. So these functions take lists of events, and write each
--- key once. A list has at most `CHUNK` events.
+-- key once.
 --@include lanes/queue outbox/outbox dropped/dropped_list dropped/drop_warnings lanes/backlog_warnings dropped/loss
 --@include journal/journal
 --@records drop requeued
 --@constants ORIGINAL_SEQ_PREFIX RECORDS_COPIES_MARK RESENT_DROP_SUFFIX
 local Dropped = {}
 
--- Removes ids from the bodies and indexes of the dropped list, as far as these have the right types.
-function Dropped.unlist(endpoint, ...)
-  redis.pcall('HDEL', endpoint.dropped_bodies, ...)
-  redis.pcall('ZREM', endpoint.dropped_by_number, ...)
-  redis.pcall('ZREM', endpoint.dropped_by_time, ...)
+-- Removes the first `count` of these ids from the dropped list, and from its bodies and indexes as far as these have the right
+-- types.
+function Dropped.unlist(endpoint, ids, count)
+  for first, last in chunks(1, count) do
+    call('HDEL', endpoint.dropped, unpack(ids, first, last))
+    redis.pcall('HDEL', endpoint.dropped_bodies, unpack(ids, first, last))
+    redis.pcall('ZREM', endpoint.dropped_by_number, unpack(ids, first, last))
+    redis.pcall('ZREM', endpoint.dropped_by_time, unpack(ids, first, last))
+  end
+end
+
+-- Returns the entry of each id, or false.
+function Dropped.entries_of(endpoint, ids)
+  local entries = {}
+  for first, last in chunks(1, #ids) do
+    for i, entry in ipairs(call('HMGET', endpoint.dropped, unpack(ids, first, last))) do entries[first + i - 1] = entry end
+  end
+  return entries
 end
 
 -- Takes an event out of the dropped list. Returns its metadata, or nil.
@@ -27,8 +40,7 @@ function Dropped.remove_entry(endpoint, id)
   local entry = call('HGET', endpoint.dropped, id)
   if not entry then return nil end
   local metadata = DroppedList.metadata_of(entry)
-  call('HDEL', endpoint.dropped, id)
-  Dropped.unlist(endpoint, id)
+  Dropped.unlist(endpoint, {id}, 1)
   local list = DroppedList.of(endpoint)
   if list.discarded > 0 and read_dropped_event(entry).reason == 'discarded' then list.discarded = list.discarded - 1 end
   DroppedList.resize(endpoint, -1, -read_metadata(metadata).bytes)
@@ -79,7 +91,7 @@ end
 function Dropped.lose(endpoint, ids, has_expired, is_needed)
   if #ids == 0 then return 0, 0 end
   local list = DroppedList.of(endpoint)
-  local texts = call('HMGET', endpoint.dropped, unpack(ids))
+  local texts = Dropped.entries_of(endpoint, ids)
   local examined, lost = 0, {}
   repeat
     examined = examined + 1
@@ -92,8 +104,7 @@ function Dropped.lose(endpoint, ids, has_expired, is_needed)
       if entry.reason ~= 'discarded' then count_gone(endpoint, event, has_expired) end
     end
   until examined == #ids or is_needed and not is_needed()
-  call('HDEL', endpoint.dropped, unpack(ids, 1, examined))
-  Dropped.unlist(endpoint, unpack(ids, 1, examined))
+  Dropped.unlist(endpoint, ids, examined)
   save_gone(endpoint)
   release_bodies(endpoint.workspace.partition, lost)
   -- Something other than Recadero has deleted an entry.
@@ -162,7 +173,7 @@ function Dropped.add_entries(endpoint, events, reason)
   if #events == 0 then return end
   local ids = {}
   for i, event in ipairs(events) do ids[i] = event.id end
-  local listed = call('HMGET', endpoint.dropped, unpack(ids))
+  local listed = Dropped.entries_of(endpoint, ids)
   local unwritten, is_added = {}, {}
   for i, event in ipairs(events) do
     if listed[i] or is_added[event.id] then
@@ -236,7 +247,8 @@ function Dropped.write_history(endpoint, events, reason)
     Dropped.journal_drop(endpoint, drop)
   end
   -- Maintenance reports a damaged history.
-  local length = redis.pcall('RPUSH', endpoint.drops, unpack(drops))
+  local length
+  for first, last in chunks(1, #drops) do length = redis.pcall('RPUSH', endpoint.drops, unpack(drops, first, last)) end
   if type(length) == 'number' and length > policy.log_events then
     call('LTRIM', endpoint.drops, math.min(#drops, length - policy.log_events), -1)
   end

@@ -17,7 +17,7 @@ local function release_body(partition, body_id)
   end
 end
 
--- The same for the bodies of up to `CHUNK` events, with few commands.
+-- The same for the bodies of many events, with few commands.
 local function release_bodies(partition, events)
   local ids, released = {}, {}
   for i = 1, #events do
@@ -27,8 +27,10 @@ local function release_bodies(partition, events)
       released[id] = (released[id] or 0) + 1
     end
   end
-  if #ids == 0 then return end
-  local uses, used, unused = call('HMGET', partition.body_uses, unpack(ids)), {}, {}
+  local uses, used, unused = {}, {}, {}
+  for first, last in chunks(1, #ids) do
+    for i, count in ipairs(call('HMGET', partition.body_uses, unpack(ids, first, last))) do uses[first + i - 1] = count end
+  end
   for i, id in ipairs(ids) do
     local left = (uses[i] or 0) - released[id]
     if left > 0 then

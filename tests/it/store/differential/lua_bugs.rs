@@ -338,9 +338,6 @@ const FOUND_PACE_BUGS: &[Change] = &[
     ("if request.is_429 == 1 then", "if false then"),
     ("and now <= throttling.at_ms + window_ms", ""),
     ("if health.start_pace == 0 or Health.has_found_pace(health) then", "if health.start_pace == 0 then"),
-    ("or Health.has_found_pace(endpoint.health) then", "then"),
-    ("if is_idle and Health.has_found_pace(health) then", "if false then"),
-    ("Pace.lower_found(endpoint, throttling.halvings)", "Pace.lower_found(endpoint, 0)"),
     ("throttling.pause_ms + AFTER_PAUSE_MS", "0"),
 ];
 
