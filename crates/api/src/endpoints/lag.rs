@@ -49,7 +49,9 @@ impl Service {
         };
         let is_lasting = match forecast {
             Some(forecast) => forecast.catch_up.is_none_or(|time| millis(time) > LONG_DELAY_MS),
-            None => is_refused && is_late || delay_ms.is_some_and(|ms| ms > LONG_DELAY_MS),
+            // A chat service's 429s can go on for ever. Those of other receivers lead to a pace or to a drop.
+            None if is_refused => is_late && speed.chat_interval_us.is_some(),
+            None => delay_ms.is_some_and(|ms| ms > LONG_DELAY_MS),
         };
         let is_behind = delay_ms.map_or(is_late, |ms| ms > LATE_AFTER_MS);
         Some(Lag { speed, remedies: speed.remedies(), delay_ms, is_behind, is_lasting })

@@ -181,7 +181,8 @@ impl State {
         let lanes = self.endpoints_in(partition).flat_map(|endpoint| endpoint.lanes.values());
         let lanes = lanes.filter(|lane| lane.pool == pool);
         let mut due: Vec<_> = lanes.filter_map(|lane| Some((lane.due_ms()?, &lane.id))).collect();
-        due.sort();
+        // Redis orders lanes with the same time by their names, so that lane 12 comes before lane 7.
+        due.sort_by(|one, other| one.0.cmp(&other.0).then_with(|| one.1.to_string().cmp(&other.1.to_string())));
         due
     }
 
