@@ -30,8 +30,8 @@ texts! {
         change_url { en: "Paste a new URL", es: "Pegar una URL nueva" }
         post_test { en: "Post a test message", es: "Publicar un mensaje de prueba" }
         test_hint {
-            en: "The test message has invented data. Everyone in the channel can see it.",
-            es: "El mensaje de prueba tiene datos inventados. Lo verán todas las personas del canal.",
+            en: "The test message has invented data and no link. Everyone in the channel can see it.",
+            es: "El mensaje de prueba tiene datos inventados y no lleva enlace. Lo verán todas las personas del canal.",
         }
         edit_sample { en: "Edit the sample event", es: "Editar el evento de muestra" }
         not_stored {

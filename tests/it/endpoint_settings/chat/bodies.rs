@@ -234,6 +234,18 @@ fn each_kind_of_message_says_what_it_is() {
             r#"Plantilla de WhatsApp (shipped): "It is on its way""#,
         ),
         (
+            json!({"type": "template", "template": {"name": "ready", "components": [
+                {"type": "BODY", "text": "Order {{2}} is ready, {{1}}", "parameters": [{"text": "{{2}}"}, {"text": "7"}]},
+            ]}}),
+            r#"WhatsApp template (ready): "Order 7 is ready, {{2}}""#,
+            r#"Plantilla de WhatsApp (ready): "Order 7 is ready, {{2}}""#,
+        ),
+        (
+            json!({"type": "template", "template": {"name": "ready", "components": [{"type": "body", "text": "Hi {{1}}"}]}}),
+            "WhatsApp template (ready)",
+            "Plantilla de WhatsApp (ready)",
+        ),
+        (
             json!({"type": "location", "latitude": 3.15, "longitude": 101.7, "address": "1 Jalan Ampang"}),
             r#"Location (3.15, 101.7): "1 Jalan Ampang""#,
             r#"Ubicación (3.15, 101.7): "1 Jalan Ampang""#,

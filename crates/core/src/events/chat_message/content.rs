@@ -30,8 +30,8 @@ pub fn lines(message: &Values<'_>, language: &str) -> Option<Vec<String>> {
             let name = say("WhatsApp template ({template.name})", "Plantilla de WhatsApp ({template.name})")
                 .or_else(|| say("WhatsApp template", "Plantilla de WhatsApp"));
             let components = message.objects("template.components");
-            let body = components.iter().find(|component| component.text("type").as_deref() == Some("body"));
-            vec![quote(name, body.and_then(|body| body.text("text")))]
+            let body = components.iter().find(|it| it.text("type").is_some_and(|it| it.eq_ignore_ascii_case("body")));
+            vec![quote(name, body.and_then(template_words))]
         }
         "location" if message.json("location").is_some() => vec![location(&message.object("location"), language)],
         "location" => vec![location(message, language)],
@@ -59,6 +59,21 @@ pub fn quote(source: Option<String>, words: Option<String>) -> Option<String> {
         (Some(source), Some(words)) => Some(format!("{source}: \"{words}\"")),
         (source, words) => source.or(words),
     }
+}
+
+/// The body of a WhatsApp template, with its first parameter for `{{1}}` and so on. `None` if one of them is missing.
+fn template_words(body: &Values<'_>) -> Option<String> {
+    let text = body.text("text")?;
+    let parameters = body.objects("parameters");
+    let mut parts = text.split("{{");
+    let mut words = parts.next()?.to_owned();
+    for part in parts {
+        let (number, rest) = part.split_once("}}")?;
+        let index = number.parse::<usize>().ok()?.checked_sub(1)?;
+        words.push_str(&parameters.get(index)?.text("text")?);
+        words.push_str(rest);
+    }
+    Some(words)
 }
 
 fn attachment(attachment: &Values<'_>, language: &str) -> Option<String> {
