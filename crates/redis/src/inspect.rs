@@ -87,13 +87,16 @@ impl Inspector {
             has_memory_limit = infos.iter().all(|info| memory::usage(info, options.policy.memory_max).1 > 0);
             for info in &infos {
                 self.check_info(info);
-                self.findings.push(memory_findings::of_usage(memory::usage(info, options.policy.memory_max)));
+                let usage = memory::usage(info, options.policy.memory_max);
+                self.findings.push(memory_findings::of_usage(usage, options.policy.backlog_borrow));
             }
         }
         if options.policy.backlog_borrow {
             let stored = StoredFormat::read(&mut self.connection, &self.keys).await.ok().flatten();
             let format = stored.unwrap_or(StoredFormat::UNUSED).format();
             self.findings.push(memory_findings::of_borrowing(has_memory_limit, format));
+        } else {
+            self.findings.push(memory_findings::of_strict_limits());
         }
         // Other checks report why the reports cannot be read.
         let nodes = memory::read_nodes(&mut self.connection, &self.keys, (options.partitions, false), None).await;

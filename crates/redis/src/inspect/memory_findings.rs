@@ -2,7 +2,7 @@
 
 use recadero_core::memory_pressure::borrowing::BORROW_FACTOR;
 use recadero_core::memory_pressure::report::{Footprint, NodeMemory, rank};
-use recadero_core::memory_pressure::{bytes_to_free, history_to_free, usage_permille};
+use recadero_core::memory_pressure::{bytes_to_free, critical_bytes, history_to_free, usage_permille};
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::store::format::FORMAT_BORROWING;
 
@@ -12,19 +12,24 @@ use super::finding;
 const HISTORY_NEAR_PERCENT: u64 = 68;
 
 /// How full a server is, from the bytes used and the limit.
-pub fn of_usage((used, max): (u64, u64)) -> Finding {
+pub fn of_usage((used, max): (u64, u64), may_borrow: bool) -> Finding {
     let percent = usage_permille(used, max) / 10;
+    let is_filling = history_to_free((used, max)) > 0 || percent >= HISTORY_NEAR_PERCENT;
     let (severity, consequence) = if max == 0 {
         return finding(
             Severity::Warning,
             "maxmemory is not set: nothing warns before the machine runs out of memory; set it to about 70 % of the \
              memory, or set RECADERO_REDIS_MAX_MEMORY",
         );
+    } else if may_borrow && is_filling && critical_bytes((used, max)) == 0 {
+        let text = ": about 80 % is normal while a backlog borrows memory; otherwise history is cut above 70 %, and \
+                    backlogs can be evicted above 80 %, so raise maxmemory, or lower RECADERO_LOG_EVENTS";
+        (Severity::Warning, text)
     } else if bytes_to_free((used, max)) > 0 {
         let text = ": history is cut, and the largest backlogs can be evicted; raise maxmemory, or lower \
                     RECADERO_BACKLOG_MAX_BYTES";
         (Severity::Problem, text)
-    } else if history_to_free((used, max)) > 0 || percent >= HISTORY_NEAR_PERCENT {
+    } else if is_filling {
         (Severity::Warning, ": above 70 %, history is cut; raise maxmemory, or lower RECADERO_LOG_EVENTS")
     } else {
         (Severity::Ok, "")
@@ -45,6 +50,15 @@ pub fn of_borrowing(has_memory_limit: bool, format: u64) -> Finding {
         );
     };
     finding(Severity::Warning, format!("backlogs cannot borrow free memory {obstacle}"))
+}
+
+/// An operator who has raised a limit may not know that this turns borrowing off.
+pub fn of_strict_limits() -> Finding {
+    finding(
+        Severity::Ok,
+        "backlogs lose events at their limits even if memory is free; RECADERO_BACKLOG_BORROW=true lets them borrow it, \
+         and is the default unless a limit is changed",
+    )
 }
 
 /// What the memory is used for, and by whom. Nothing if no deliverer has reported any.

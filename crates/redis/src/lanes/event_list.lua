@@ -55,8 +55,14 @@ end
 
 function EventList.delete_first(list, count) call('LTRIM', list, ELEMENTS_PER_EVENT * count, -1) end
 
--- Deletes events from a position on. Redis removes from the middle of a list only by value, so those before it are put back.
+-- Deletes events from a position on. Redis removes from the middle of a list only by value. So either these events are
+-- overwritten first, or those before them are put back, whichever are fewer.
 function EventList.delete(list, position, count)
+  if position > count then
+    for i = position, position + count - 1 do EventList.replace(list, i, 'removed', 'removed') end
+    call('LREM', list, ELEMENTS_PER_EVENT * count, 'removed')
+    return
+  end
   local front = position > 0 and EventList.read(list, 0, position) or {}
   EventList.delete_first(list, position + count)
   local reversed = {}

@@ -1,5 +1,5 @@
 -- Finds the event that a move takes next. The rules are those of `store::moves`. All lanes of the endpoint must be loaded.
---@include lanes/queue
+--@include lanes/queue health/health
 local Moves = {}
 
 -- Sets the lane's `last_event`, which is nil if no event waits.
@@ -8,18 +8,20 @@ function Moves.read_last_event(lane)
   if lane.waiting_events > 0 then lane.last_event = read_metadata(EventList.metadata(lane.queue, -1)) end
 end
 
--- Returns the lanes of the older generations that have events, each with its `last_event`. Returns none if something other than
--- Recadero has changed a list, because the order of the events is unknown then.
+-- Returns the lanes of the older generations that have events, each with its `last_event`. Returns none while the move must
+-- wait for a retry. It also does if something other than Recadero has changed a list, because the order of the events is unknown.
 function Moves.sources(endpoint)
   if endpoint.generations <= 1 then return {} end
-  local generations, sources = Generations.of(endpoint), {}
+  local generations, sources, has_failed_head = Generations.of(endpoint), {}, false
   for _, lane in ipairs(endpoint.lanes) do
     if not is_complete(lane) then return {} end
     if lane.waiting_events > 0 and Generations.number_of(lane) ~= generations[#generations].number then
       Moves.read_last_event(lane)
       sources[#sources + 1] = lane
+      has_failed_head = has_failed_head or Health.has_failed_head(lane)
     end
   end
+  if has_failed_head and #sources > 1 and may_send(endpoint) then return {} end
   return sources
 end
 

@@ -11,6 +11,9 @@ impl EndpointState {
     /// Makes one step of a move.
     pub fn move_backlog(&mut self, limit: usize, operation: &mut Operation<'_>) -> MoveStep {
         let now_ms = operation.now_ms;
+        if self.move_awaits_retry() {
+            return MoveStep::default();
+        }
         let mut moved = 0;
         let mut moved_bytes = 0;
         while moved < limit as u64 && moved_bytes < MOVE_STEP_BYTES {
@@ -28,6 +31,9 @@ impl EndpointState {
     }
 
     pub fn move_progress(&self, now_ms: u64) -> MoveProgress {
+        if self.move_awaits_retry() {
+            return MoveProgress::Done;
+        }
         match self.next_source() {
             Some(lane) if can_move_from(lane) => MoveProgress::More,
             Some(lane) if lane.is_leased(now_ms) => MoveProgress::Leased,
@@ -35,11 +41,19 @@ impl EndpointState {
         }
     }
 
-    /// The lane that has the event with the highest number, among those of the older generations.
-    fn next_source(&self) -> Option<&Lane> {
+    /// The lanes of the older generations that have events.
+    fn sources(&self) -> impl Iterator<Item = &Lane> {
         let newest = self.generations.newest().number;
-        let sources = self.lanes.values().filter(|lane| lane.id.generation != newest && !lane.is_idle());
-        sources.max_by_key(|lane| last_seq(lane))
+        self.lanes.values().filter(move |lane| lane.id.generation != newest && !lane.is_idle())
+    }
+
+    fn move_awaits_retry(&self) -> bool {
+        self.may_send() && self.sources().count() > 1 && self.sources().any(Lane::has_failed)
+    }
+
+    /// The source that has the event with the highest number.
+    fn next_source(&self) -> Option<&Lane> {
+        self.sources().max_by_key(|lane| last_seq(lane))
     }
 
     /// Returns the size of the event.

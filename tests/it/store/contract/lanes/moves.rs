@@ -18,7 +18,7 @@ promises! {
     each_contact_keeps_its_order_whenever_a_move_stops,
     a_move_to_one_lane_brings_back_the_order_of_all_events,
     a_leased_head_and_its_batch_stay_in_their_lane,
-    a_move_waits_at_a_head_that_is_retried,
+    the_other_lanes_keep_their_events_while_one_waits_for_a_retry,
     maintenance_reports_a_move_until_it_is_done,
     lanes_that_have_only_moved_events_are_not_resized,
     lanes_can_change_any_number_of_times_while_the_events_move,
@@ -117,19 +117,23 @@ async fn a_leased_head_and_its_batch_stay_in_their_lane(open: &Open) {
     assert_whole_and_in_order(&fixture.deliver_all().await, 4, 8, 4);
 }
 
-async fn a_move_waits_at_a_head_that_is_retried(open: &Open) {
+async fn the_other_lanes_keep_their_events_while_one_waits_for_a_retry(open: &Open) {
     let fixture = backlog(open, 2, 6, 2).await;
     let even = lane_of("w", "ep_a", 1, 0);
     let NextStep::Next(lease) = fixture.deliver(&fixture.lease(&even).await).await.next_step else { panic!() };
     assert_eq!(lease.seq, 4);
     fixture.fail(&lease).await;
     fixture.change_lanes("ep_a", 4).await;
-    assert_eq!(step(&fixture, ALL).await, MoveStep { moved: 2, progress: MoveProgress::Done, ready: Vec::new() });
+    assert_eq!(step(&fixture, ALL).await, MoveStep { moved: 0, progress: MoveProgress::Done, ready: Vec::new() });
+    assert_eq!(lane_of_event(&fixture, "5").await, lane_of("w", "ep_a", 1, 1));
     fixture.advance(MINUTE);
     let retry = fixture.lease(&even).await;
     assert_eq!((retry.seq, retry.attempt), (4, 2));
-    fixture.deliver(&retry).await;
-    assert_eq!(step(&fixture, ALL).await.moved, 2);
+    let NextStep::Next(last) = fixture.deliver(&retry).await.next_step else { panic!() };
+    fixture.deliver(&last).await;
+    fixture.run_maintenance().await;
+    assert_eq!(fixture.store.take_due_moves(), [(ws("w"), ep("ep_a"))]);
+    assert_eq!(step(&fixture, ALL).await.moved, 3);
     assert_eq!(lane_of_event(&fixture, "1").await, lane_of("w", "ep_a", 2, 1));
 }
 
