@@ -89,7 +89,7 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
         const first = async () => (await service.api("GET", endpoints)).data[0];
         await until("the webhook to be disabled", async () => (await first()).disabled);
         await user.open(`/console/workspaces/acme/endpoints/${(await first()).id}`);
-        await page.getByText("its channel was not found").first().waitFor();
+        await page.getByText("its channel is not available").first().waitFor();
         await page.getByText("Everyone in the channel can see it").waitFor();
         await checkPage("chat-deleted");
         await page.getByRole("link", { name: "Paste a new URL" }).click();
@@ -107,7 +107,19 @@ module.exports = (shared) => describe("chat", { concurrency: false }, () => {
         await checkPage("chat-offer");
         await page.getByRole("link", { name: "Send readable messages to Slack" }).click();
         await page.getByRole("button", { name: "Save" }).click();
-        await page.getByText("Slack, English").waitFor();
+        await page.getByText("The settings have changed since the last failure").waitFor();
+        assert.equal((await service.api("GET", `${endpoints}/${id}`)).format, "slack");
+    });
+
+    it("the form asks what a flow wants", async () => {
+        await user.open("/console/workspaces/acme/endpoints/new");
+        await page.locator("#url").fill(url.replace("hooks.slack.com", "prod-1.westus.logic.azure.com"));
+        await page.getByText("This is the URL of a flow").waitFor();
+        await page.locator("#format option:checked", { hasText: "Choose" }).waitFor({ state: "attached" });
+        await checkPage("chat-flow");
+        await page.getByLabel("Format").selectOption("teams");
+        await page.getByText("What your team sees in Microsoft Teams").waitFor();
+        assert.equal(await page.getByLabel("Format").inputValue(), "teams");
     });
 
     it("the choice of JSON stays", async () => {

@@ -102,8 +102,6 @@ module.exports = (shared) => describe("a repair", { concurrency: false }, () => 
         await page.locator("#period time").nth(1).waitFor();
         await user.checkPage("repair-204-resend");
         await page.getByRole("button", { name: "Resend" }).click();
-        await page.getByText("Events resent: 1 of 1").waitFor();
-        await user.open(path);
         await page.getByRole("cell", { name: /Delivered HTTP 204/ }).waitFor();
     });
 

@@ -330,10 +330,10 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::ReconnectAsFailure,
         file: "crates/delivery/src/worker.rs",
-        correct: "attempted.result.outcome(success)",
+        correct: "lease.config.outcome_of(&attempted, success)",
         wrong: "match attempted.transport.reconnected {
                     true => Outcome::Failed(recadero_core::attempts::attempt::FailureReason::Protocol),
-                    false => attempted.result.outcome(success),
+                    false => lease.config.outcome_of(&attempted, success),
                 }",
     },
     Patch {

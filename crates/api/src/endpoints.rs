@@ -24,6 +24,7 @@ use crate::request::path::{EndpointPath, WorkspacePath};
 use crate::{Caller, Code, Problem, ProblemReason, Service, UrlAccess, audit, problem};
 
 pub mod across;
+mod advice;
 mod chat;
 pub mod check;
 pub mod create;

@@ -1,14 +1,15 @@
 //! The list of a workspace's webhooks, and the state and actions of each.
 
 pub(crate) mod actions;
+pub(crate) mod correction;
 pub(crate) mod delay;
+pub(crate) mod diagnosis;
 mod distance;
 pub(crate) mod enable;
 pub(crate) mod endpoint;
 pub(crate) mod endpoint_head;
 pub(crate) mod endpoint_tab;
 pub(crate) mod endpoints;
-pub(crate) mod failures_by_webhook;
 pub(crate) mod figures;
 pub(crate) mod live;
 pub(crate) mod missing;

@@ -59,6 +59,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+pub mod advice;
 pub mod attempts;
 pub mod credentials;
 pub mod events;

@@ -198,7 +198,7 @@ async fn attempt(
     }
     let probe_time = attempted.transport.probe_time;
     let success = lease.config.success_under(&context.policy);
-    let outcome = attempted.result.outcome(success);
+    let outcome = lease.config.outcome_of(&attempted, success);
     slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
     let on_exhausted = lease.config.on_exhausted.unwrap_or(context.policy.on_exhausted);
     Ok(HandledEvent {

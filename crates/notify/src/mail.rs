@@ -7,6 +7,7 @@
 mod catching_up;
 mod email_body;
 mod facts;
+mod what_to_do;
 
 use std::sync::Arc;
 

@@ -1,19 +1,18 @@
-//! Explains a failed attempt to the owner of the endpoint: what happened, the likely cause, and what to do.
+//! Puts the [`Cause`] of an attempt into words: what happened, why, and what would remove it.
 //!
-//! The API's log, the console and the e-mails all use this table, so a customer and the support that helps them read the
-//! same words. Explanations are not stored: they follow from the row, the endpoint's format and the policy.
+//! The API's log, the console and the e-mails all use these sentences, so a customer and the support that helps them read the
+//! same words. They do not depend on the endpoint's state: that belongs to the next step, which a past row does not have.
 
 pub mod sentences;
 
-use recadero_core::attempts::attempt::{FailureReason, Outcome, SuccessRule};
-use recadero_core::attempts::remark::{CertificateFault, Remark};
+use recadero_core::advice::cause::{Cause, Exchange};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::remark::Remark;
 use recadero_core::failures::FailureCause;
-use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::records::AttemptRow;
+use recadero_core::store::records::{AttemptRow, Config};
 
-use self::sentences::{Explanations, Sentences};
-use crate::{Locale, Texts};
+use crate::{Locale, Texts, fill};
 
 /// Why an attempt failed, in whole sentences.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -32,91 +31,41 @@ impl Explanation {
         Self::with_remark(locale, cause, None, policy)
     }
 
-    /// Explains a row of the log, whose first remark tells the problems of certificates apart. `None` if it has not failed.
-    pub fn of_row(locale: Locale, row: &AttemptRow, format: BodyFormat, policy: &Policy) -> Option<Self> {
-        let Outcome::Failed(reason) = row.outcome else { return None };
-        let policy = &Policy { timeout: row.timeout().unwrap_or(policy.timeout), ..policy.clone() };
-        let cause = FailureCause { reason, status: row.status };
-        let texts = &Texts::of(locale).explanations;
-        let entry = match (reason, row.status) {
-            (FailureReason::Status, Some(400 | 422 | 500)) if row.batch.is_some() => texts.batch_content,
-            (FailureReason::Status, Some(404 | 410)) if format.is_chat() => texts.channel_gone,
-            (FailureReason::Status, Some(429)) if format.is_chat() => texts.channel_busy,
-            (FailureReason::Status, Some(403)) if row.is_split() => texts.batch_forbidden,
-            (FailureReason::Status, Some(413)) if row.is_split() => texts.batch_too_large,
-            (FailureReason::Timeout, _) if row.is_split() => texts.batch_timeout,
-            _ => return Some(Self::with_remark(locale, cause, row.remarks.first(), policy)),
-        };
-        Some(Self::of_entry(locale, entry, cause, policy))
-    }
-
     /// Explains a kind of failure with the first remark on its attempt.
-    pub fn with_remark(locale: Locale, cause: FailureCause, remark: Option<&Remark>, policy: &Policy) -> Self {
-        let texts = &Texts::of(locale).explanations;
-        let entry = match cause.reason {
-            FailureReason::Status => by_status(texts, cause.status.unwrap_or_default(), policy.success),
-            FailureReason::Tls => by_tls_remark(texts, remark),
-            FailureReason::Timeout => texts.timeout,
-            FailureReason::Dns => texts.dns,
-            FailureReason::Connect if matches!(remark, Some(Remark::TunnelRefused { status: 403 | 407 })) => {
-                texts.denied_by_proxy
-            }
-            FailureReason::Connect => texts.connect,
-            FailureReason::Protocol => texts.protocol,
-            FailureReason::Blocked => texts.blocked,
-            FailureReason::Auth => texts.access_token,
-        };
-        let is_refused_success = |status| SuccessRule::Any2xx.accepts(status) && !policy.success.accepts(status);
-        if cause.reason == FailureReason::Status
-            && cause.status.is_some_and(is_refused_success)
-            && policy.endpoint_success
-        {
-            let [what, likely_cause, _] = entry;
-            return Self::of_entry(locale, [what, likely_cause, texts.accept_status], cause, policy);
-        }
-        Self::of_entry(locale, entry, cause, policy)
+    pub fn with_remark(locale: Locale, failure: FailureCause, remark: Option<&Remark>, policy: &Policy) -> Self {
+        let exchange = Exchange { remark, ..Exchange::new(Outcome::Failed(failure.reason), failure.status) };
+        let cause = Cause::of(&exchange, policy.success).expect("only a skipped event has no cause");
+        Self::of_cause(locale, cause, failure.status, policy)
     }
 
-    fn of_entry(locale: Locale, entry: Sentences, cause: FailureCause, policy: &Policy) -> Self {
+    /// Explains a row of an endpoint's log. `None` if it has not failed.
+    pub fn of_failure(locale: Locale, row: &AttemptRow, config: Option<&Config>, policy: &Policy) -> Option<Self> {
+        let Outcome::Failed(_) = row.outcome else { return None };
+        Self::of_row(locale, row, config, policy)
+    }
+
+    /// Explains a row of an endpoint's log, even if it was delivered. `None` for a skipped event.
+    pub fn of_row(locale: Locale, row: &AttemptRow, config: Option<&Config>, policy: &Policy) -> Option<Self> {
+        let (cause, mut policy) = match config {
+            Some(config) => (config.cause_of(row, policy)?, config.policy_under(policy).into_owned()),
+            None => (Cause::of(&row.exchange(), policy.success)?, policy.clone()),
+        };
+        policy.timeout = row.timeout().unwrap_or(policy.timeout);
+        Some(Self::of_cause(locale, cause, row.status, &policy))
+    }
+
+    fn of_cause(locale: Locale, cause: Cause, status: Option<u16>, policy: &Policy) -> Self {
         let texts = Texts::of(locale);
-        let success = policy.success.in_words(texts.explanations.any_2xx, texts.mail.or);
-        let status = cause.status.unwrap_or_default().to_string();
-        let timeout = locale.duration(policy.timeout);
-        let fill = |text: &str| {
-            text.replace("{status}", &status).replace("{success}", &success).replace("{timeout}", &timeout)
-        };
-        let [what, cause, action] = entry.map(fill);
-        Self { what, cause, action }
-    }
-}
-
-fn by_status(texts: &Explanations, status: u16, success: SuccessRule) -> Sentences {
-    match status {
-        _ if success.accepts(status) => texts.earlier_rule,
-        202 => texts.accepted,
-        204 => texts.no_content,
-        200..=299 => texts.other_success,
-        301..=303 | 307 | 308 => texts.redirect,
-        400 | 415 | 422 => texts.bad_request,
-        401 => texts.unauthorized,
-        403 => texts.forbidden,
-        404 => texts.not_found,
-        405 => texts.method,
-        410 => texts.gone,
-        413 => texts.too_large,
-        429 => texts.too_many,
-        502..=504 => texts.gateway,
-        500..=599 => texts.server_error,
-        _ => texts.other_status,
-    }
-}
-
-fn by_tls_remark(texts: &Explanations, remark: Option<&Remark>) -> Sentences {
-    match remark {
-        Some(Remark::Certificate(CertificateFault::Expired, _)) => texts.certificate_expired,
-        Some(Remark::Certificate(CertificateFault::Name, _)) => texts.certificate_name,
-        Some(Remark::Certificate(CertificateFault::Signature, _) | Remark::UnknownIssuer) => texts.certificate_issuer,
-        _ => texts.tls,
+        let [what, likely_cause, mut action] = (texts.explanations.sentences)(cause);
+        if cause.is_likely_success() && policy.endpoint_success {
+            action = texts.explanations.accept_status;
+        }
+        let values = [
+            ("status", status.unwrap_or_default().to_string()),
+            ("success", policy.success.in_words(texts.explanations.any_2xx, texts.mail.or)),
+            ("timeout", locale.duration(policy.timeout)),
+        ];
+        Self { what: fill(what, &values), cause: fill(likely_cause, &values), action: fill(action, &values) }
     }
 }
 
@@ -124,6 +73,8 @@ fn by_tls_remark(texts: &Explanations, remark: Option<&Remark>) -> Sentences {
 mod tests {
     use std::collections::HashSet;
     use std::time::Duration;
+
+    use recadero_core::attempts::attempt::{FailureReason, SuccessRule};
 
     use super::*;
 
@@ -161,12 +112,5 @@ mod tests {
         assert_eq!(explain(status(204)).action, "Your server needs no change.");
         let timeout = FailureCause { reason: FailureReason::Timeout, status: None };
         assert_eq!(explain(timeout).what, "Your server did not answer within 12 seconds.");
-    }
-
-    #[test]
-    fn a_name_in_a_certificate_does_not_choose_the_explanation() {
-        let words = "certificate not valid for name \"expired.example\"".to_owned();
-        let (texts, remark) = (&Texts::of(Locale::En).explanations, Remark::Certificate(CertificateFault::Name, words));
-        assert_eq!(by_tls_remark(texts, Some(&remark)), texts.certificate_name);
     }
 }

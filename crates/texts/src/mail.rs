@@ -41,10 +41,9 @@ texts! {
                 }
                 Occasion::Exhausted => {
                     en: "We disabled this webhook in {workspace} on {at}, because the last attempt to deliver an event \
-                         failed. The webhook is set to keep such an event, so it is still first in line.",
+                         failed.",
                     es: "Deshabilitamos este webhook de {workspace} el {at}, porque falló el último intento de \
-                         entregar un evento. El webhook está configurado para conservar ese evento, así que sigue \
-                         siendo el primero de la cola.",
+                         entregar un evento.",
                 }
                 Occasion::Gone => {
                     en: "We disabled this webhook in {workspace} on {at}, because your server answered with status 410 \
@@ -64,9 +63,9 @@ texts! {
                 }
                 Occasion::QuotaWarning => {
                     en: "{failures} delivery attempts to this webhook in {workspace} failed within {window}. If there \
-                         are more than {limit}, we disable it. Its events then wait until {enabled}.",
+                         are more than {limit}, we disable it.",
                     es: "En {window} fallaron {failures} intentos de entrega a este webhook de {workspace}. Si superan \
-                         los {limit}, lo deshabilitaremos y sus eventos quedarán en espera hasta que {enabled}.",
+                         los {limit}, lo deshabilitaremos.",
                 }
                 Occasion::Certificate => {
                     en: "The client certificate that we show the server of this webhook in {workspace} expires on \
@@ -75,39 +74,34 @@ texts! {
                          el {certificate_expires}.",
                 }
                 Occasion::Dropping => {
-                    en: "This webhook in {workspace} has missed events. We drop an event when its last attempt fails, \
-                         or when it cannot wait any longer, and do not resend it unless you ask.",
-                    es: "Hay eventos que no han llegado a este webhook de {workspace}. Descartamos un evento cuando \
-                         falla su último intento o cuando no puede esperar más, y solo lo reenviamos si lo pides.",
+                    en: "This webhook in {workspace} has missed events.",
+                    es: "Hay eventos que no han llegado a este webhook de {workspace}.",
                 }
                 Occasion::Expiring => {
                     en: "This webhook in {workspace} has missed events that we will soon delete.",
                     es: "Pronto eliminaremos eventos que no llegaron a este webhook de {workspace}.",
                 }
                 Occasion::Behind => {
-                    en: "This webhook in {workspace} gets events faster than its rate limit or your server takes them, \
-                         and we are running out of room for those that wait. If that continues, we delete the oldest \
-                         ones.",
-                    es: "Este webhook de {workspace} recibe más eventos de los que admiten su ritmo máximo o tu \
-                         servidor, y nos estamos quedando sin espacio para los que esperan. Si sigue así, eliminaremos \
-                         los más antiguos.",
+                    en: "This webhook in {workspace} is behind, and we are running out of room for its events. If \
+                         that continues, we delete the oldest ones.",
+                    es: "Este webhook de {workspace} va con retraso y se agota el espacio para sus eventos. Si sigue \
+                         así, eliminaremos los más antiguos.",
                 }
                 Occasion::Delayed => {
                     en: "This webhook in {workspace} has been behind for over an hour, and is not about to catch up.",
                     es: "Este webhook de {workspace} lleva más de una hora atrasado y tardará en ponerse al día.",
                 }
                 Occasion::Filling => {
-                    en: "On {at}, the events that wait for this webhook in {workspace} took up at least half of the \
-                         room in its queue. Once the queue is full, we may have to delete the oldest ones.",
-                    es: "El {at}, los eventos en espera de este webhook de {workspace} ocupaban al menos la mitad de \
-                         su cola. Cuando se llene, es posible que tengamos que eliminar los más antiguos.",
+                    en: "On {at}, the queue of this webhook in {workspace} was at least half full. Once it is full, we \
+                         may have to delete the oldest events.",
+                    es: "El {at}, la cola de este webhook de {workspace} superaba la mitad. Si se llena, podríamos \
+                         eliminar los eventos más antiguos.",
                 }
                 Occasion::Evicted => {
-                    en: "This webhook in {workspace} had so many undelivered events that we ran out of room. On {at}, \
-                         we began to delete the oldest ones. More may follow until it catches up.",
-                    es: "Este webhook de {workspace} tenía tantos eventos sin entregar que nos quedamos sin espacio. \
-                         El {at} empezamos a eliminar los más antiguos. Podríamos eliminar más hasta que se ponga al \
-                         día.",
+                    en: "We ran out of room for the events of this webhook in {workspace}. On {at}, we began to delete \
+                         the oldest ones. More may follow.",
+                    es: "Se agotó el espacio para los eventos de este webhook de {workspace}. El {at} empezamos a \
+                         eliminar los más antiguos. Podríamos eliminar más.",
                 }
             }
         }
@@ -120,10 +114,9 @@ texts! {
         }
         shared_quota_warning {
             en: "{failures} delivery attempts to the webhooks of {workspace} failed within {window}. If there are more \
-                 than {limit}, we disable the webhook that failed last. Its events then wait until {enabled}.",
+                 than {limit}, we disable the webhook that failed last.",
             es: "En {window} fallaron {failures} intentos de entrega a los webhooks de {workspace}. Si superan los \
-                 {limit}, deshabilitaremos el último webhook que haya fallado y sus eventos quedarán en espera hasta \
-                 que {enabled}.",
+                 {limit}, deshabilitaremos el último webhook que haya fallado.",
         }
         /// What ends the wait, at a webhook that is or is not enabled automatically.
         enabled(recovers: bool) -> Text {
@@ -143,6 +136,25 @@ texts! {
             en: "The last of these failures, on {at}, was at this webhook:",
             es: "El último de esos fallos, el {at}, se produjo en este webhook:",
         }
+        at_stake(events: &str, deadline: &str) {
+            en: format!("Not delivered: {events}, kept until {deadline} if there is room."),
+            es: format!("Sin entregar: {events}. Plazo, si hay espacio: {deadline}."),
+        }
+        event_is_held {
+            en: "The webhook is set to keep an event whose last attempt fails, so that event is still first in line.",
+            es: "El webhook está configurado para conservar el evento cuyo último intento falla, así que ese evento \
+                 sigue siendo el primero de la cola.",
+        }
+        while_disabled {
+            en: "The events of a disabled webhook wait until {enabled}.",
+            es: "Los eventos de un webhook deshabilitado quedan en espera hasta que {enabled}.",
+        }
+        why_dropped {
+            en: "We drop an event when its last attempt fails, or when it cannot wait any longer, and do not resend it \
+                 unless you ask.",
+            es: "Descartamos un evento cuando falla su último intento o cuando no puede esperar más, y solo lo \
+                 reenviamos si lo pides.",
+        }
         deleted { en: "deleted since", es: "eliminado después" }
         waiting { en: "Waiting now", es: "En espera ahora" }
         waiting_note {
@@ -154,7 +166,7 @@ texts! {
             en: "You can resend all until {dropped_expire}, when the oldest expires.",
             es: "Puedes reenviarlos todos hasta el {dropped_expire}, cuando caduca el más antiguo.",
         }
-        /// The same at a disabled webhook, where enabling keeps their order and resending would not.
+        /// The same if another step comes before resending, or enabling restores them.
         dropped_kept_note {
             en: "All are kept until {dropped_expire}, when the oldest expires.",
             es: "Se conservan todos hasta el {dropped_expire}, cuando caduca el más antiguo.",
@@ -186,12 +198,12 @@ texts! {
         after_deletion(is_archived: bool) -> Text {
             match is_archived {
                 true => {
-                    en: "After that, they can only be resent from the event history, for up to {archived_for} \
+                    en: "Deleted events can only be resent from the event history, for up to {archived_for} \
                          after we received them.",
-                    es: "Después solo podrás reenviarlos desde el historial de eventos, hasta {archived_for} \
+                    es: "Los eliminados solo se pueden reenviar desde el historial de eventos, hasta {archived_for} \
                          después de que los recibiéramos.",
                 }
-                false => { en: "After that, they cannot be resent.", es: "Después no podrás reenviarlos." }
+                false => { en: "Deleted events cannot be resent.", es: "Los eliminados no se pueden reenviar." }
             }
         }
         fetch_gone {
@@ -206,8 +218,8 @@ texts! {
             es: "Asegúrate de que tu servidor responda con el código {success} en un máximo de {timeout}.",
         }
         channel_gone {
-            en: "We disabled this webhook in {workspace} on {at}, because its chat channel was not found.",
-            es: "Deshabilitamos este webhook de {workspace} el {at}, porque no se encontró su canal de chat.",
+            en: "We disabled this webhook in {workspace} on {at}, because its chat channel is not available.",
+            es: "Deshabilitamos este webhook de {workspace} el {at}, porque su canal de chat no está disponible.",
         }
         /// Follows the first paragraph of a warning about a delay, if its length is known.
         late {
@@ -229,6 +241,11 @@ texts! {
                  aceleramos automáticamente.",
         }
         /// Follows the advice on the repair.
+        test { en: "Then open the webhook, and select Test.", es: "Después, abre el webhook y selecciona Probar." }
+        dropped_after_test {
+            en: "Once a test passes, that page offers the dropped events.",
+            es: "Cuando la prueba funcione, esa página te ofrecerá los eventos descartados.",
+        }
         test_and_enable {
             en: "When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive \
                  in order.",
@@ -272,7 +289,7 @@ texts! {
         disabled_again { en: "It has been disabled again since.", es: "Después se volvió a deshabilitar." }
         nothing_to_do { en: "You don't need to do anything.", es: "No tienes que hacer nada." }
         enable_button { en: "Test and enable the webhook", es: "Probar y habilitar el webhook" }
-        dropped_button { en: "See the dropped events", es: "Ver los eventos descartados" }
+        resend_button { en: "Resend the missing events", es: "Reenviar los eventos que faltan" }
         open_button { en: "Open the webhook", es: "Abrir el webhook" }
         /// Where the platform has its webhooks.
         path {

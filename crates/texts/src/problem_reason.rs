@@ -147,6 +147,8 @@ pub enum ProblemReason {
     /// A text does not say which statuses count as delivered.
     InvalidStatuses,
     ChatWithBatches,
+    /// The URL of a flow does not show which format it wants.
+    FormatNotChosen,
     /// A form has a condition for an event type that is not selected.
     ConditionWithoutEvent,
     DuplicateHeader,

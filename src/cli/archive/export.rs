@@ -6,7 +6,6 @@ use recadero_api::history::attempts::AttemptView;
 use recadero_archive::{Error, Exported, Selection};
 use recadero_core::clock::{Clock, millis, rfc3339};
 use recadero_core::ids::WorkspaceId;
-use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 
@@ -136,7 +135,7 @@ fn write_record(output: &mut impl Write, record: Exported<'_>, policy: &Policy, 
             totals.attempts += 1;
             let mut line = json!({"kind": "attempt", "workspace": workspace, "endpoint": endpoint});
             if let (Value::Object(line), Value::Object(fields)) =
-                (&mut line, json!(AttemptView::new(attempt, BodyFormat::Json, policy)))
+                (&mut line, json!(AttemptView::new(attempt, None, policy)))
             {
                 // It depends on settings that the command does not know.
                 line.extend(fields.into_iter().filter(|(name, _)| name != "explanation"));

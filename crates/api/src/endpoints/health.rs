@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::{rfc3339, rounded_up};
-use recadero_core::reporting::notice::DisableReason;
 use recadero_core::reporting::remedies::Remedy;
 use recadero_core::settings::pace::GentleStart;
 use recadero_core::store::records::{Attempt, Endpoint};
@@ -96,7 +95,7 @@ impl Health {
             is_overloaded: is_sending && age_ms >= OVERLOAD_AGE_MIN_MS && at_rate_us / 1_000 > age_ms,
             slowed_for: (steady_ms > 0).then(|| rounded_up(steady_ms.div_ceil(1_000))),
             found_pace: found.map(|found| found.pace),
-            needs_rate: needs_rate(endpoint, state),
+            needs_rate: endpoint.needs_rate() && state != HealthState::Postponed,
         }
     }
 
@@ -136,18 +135,6 @@ impl Health {
             (HealthState::Paced, Some(time)) => Some(format!("at this rate the backlog takes {time}")),
             (HealthState::Ok | HealthState::Paced | HealthState::Stopped, _) => None,
         }
-    }
-}
-
-/// Whether 429s have brought the endpoint down to the lowest pace, or have disabled it.
-fn needs_rate(endpoint: &Endpoint, state: HealthState) -> bool {
-    let is_429 = endpoint.last_attempt.as_ref().is_some_and(|last| last.row.status == Some(429));
-    if !is_429 || endpoint.config.format.is_chat() {
-        return false;
-    }
-    match endpoint.disabled {
-        Some(disabled) => disabled.reason == DisableReason::Quota,
-        None => state == HealthState::Failing && endpoint.health.pace.found().is_some_and(|found| found.pace == 1),
     }
 }
 

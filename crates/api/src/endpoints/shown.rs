@@ -167,7 +167,7 @@ pub struct EndpointView {
 #[schema(as = Disabled)]
 struct DisabledView {
     /// `quota` if there were too many failed attempts, `gone` if the receiver answered with the status 410 (Gone)
-    /// or a chat service with 404,
+    /// or a chat service has closed the channel,
     /// `exhausted` if an event is held after its last attempt, `unverified` if the receiver has not confirmed the URL yet, or
     /// `manual`.
     #[schema(value_type = String)]
@@ -208,7 +208,8 @@ impl EndpointView {
         let now_ms = service.now_ms();
         let (status, health) = (endpoint.status(), Health::of(&endpoint, service));
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
-        let policy = endpoint.config.policy_under(&service.policy);
+        let last_attempt =
+            endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, Some(&endpoint.config), &service.policy));
         #[rustfmt::skip]
         let Config {
             external_id, url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate,
@@ -251,7 +252,7 @@ impl EndpointView {
                 oldest_at: endpoint.dropped.oldest_ms.map(rfc3339),
                 expires_at: endpoint.dropped.expires_ms.map(rfc3339),
             },
-            last_attempt: endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, format, &policy)),
+            last_attempt,
             created_at: rfc3339(created_ms),
             updated_at: rfc3339(updated_ms),
             secret_overlap_until: overlap_until_ms.map(rfc3339),

@@ -11,11 +11,10 @@ use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::failures::recent_failures;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::journal::Gap;
-use recadero_core::store::records::{Attempt, Consequence};
+use recadero_core::store::records::{Attempt, Config, Consequence};
 use recadero_history::Extent;
 pub use recadero_history::{Filter, StatusFilter};
 use recadero_texts::{Explanation, Locale};
@@ -108,16 +107,16 @@ pub struct ExplanationView {
     what: String,
     /// The likely cause.
     cause: String,
-    /// What to do.
+    /// What removes this cause. It does not depend on the endpoint's present state.
     action: String,
 }
 
 impl AttemptView {
-    /// Shows a row of the log. Its explanation depends on the endpoint's format, success rule and time limit.
-    pub fn new(attempt: Attempt, format: BodyFormat, policy: &Policy) -> Self {
+    /// Shows a row of the log. Its explanation is more exact with the endpoint's configuration.
+    pub fn new(attempt: Attempt, config: Option<&Config>, policy: &Policy) -> Self {
         let consequence = attempt.consequence().filter(|it| *it != Consequence::Retry).map(Consequence::as_str);
         let (test, row) = (attempt.is_test(), attempt.row);
-        let explanation = Explanation::of_row(Locale::En, &row, format, policy);
+        let explanation = Explanation::of_failure(Locale::En, &row, config, policy);
         Self {
             test,
             consequence,
@@ -283,10 +282,9 @@ pub async fn list(
     let filter = filter::read_filter(&params, &service.event_types, &endpoint.config)?;
     let history = service.history(&at.workspace);
     let part = history.attempts(&endpoint, &filter, before, limit).await?;
-    let policy = endpoint.config.policy_under(&service.policy);
     let (reach, archive) = history.reach(&endpoint).await?;
     Ok(Json(AttemptPage {
-        data: part.rows.into_iter().map(|row| AttemptView::new(row, endpoint.config.format, &policy)).collect(),
+        data: part.rows.into_iter().map(|row| AttemptView::new(row, Some(&endpoint.config), &service.policy)).collect(),
         next_cursor: part.next.map(|number| encode_cursor(&number.to_string())),
         reach: ReachView::new(reach, archive),
         incomplete: part.missing.is_incomplete(),

@@ -200,7 +200,6 @@ impl Service {
                 .map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into()))
                 .collect()
         });
-        let policy = config.policy_under(&self.policy);
         let has_own_headers = !config.headers.is_empty() || config.auth.is_some();
         Ok(EventView {
             event_type,
@@ -214,7 +213,10 @@ impl Service {
             payload: event.filter(|_| may_read).and_then(|event| serde_json::from_slice(&event.body).ok()),
             queue: place.map(QueuePlaceView::from),
             headers,
-            attempts: attempts.into_iter().map(|attempt| AttemptView::new(attempt, config.format, &policy)).collect(),
+            attempts: attempts
+                .into_iter()
+                .map(|attempt| AttemptView::new(attempt, Some(&config), &self.policy))
+                .collect(),
         })
     }
 

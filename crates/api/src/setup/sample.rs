@@ -10,7 +10,6 @@ use recadero_core::attempts::attempt::Postponed;
 use recadero_core::events::event_types::Description;
 use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::keyed_permits::{Exhausted, Permit};
-use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::store::format::FORMAT_TEST_ROWS;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow};
@@ -74,12 +73,8 @@ pub async fn send(
 ) -> Result<Json<AttemptView>, Problem> {
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await;
     let (_, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &test_event.event_type, None).await?;
-    Ok(Json(match endpoint {
-        Ok(endpoint) => {
-            AttemptView::new(attempt, endpoint.config.format, &endpoint.config.policy_under(&service.policy))
-        }
-        Err(_) => AttemptView::new(attempt, BodyFormat::Json, &service.policy),
-    }))
+    let config = endpoint.ok().map(|endpoint| endpoint.config);
+    Ok(Json(AttemptView::new(attempt, config.as_ref(), &service.policy)))
 }
 
 /// A sample that a user has edited.

@@ -15,6 +15,7 @@ use futures_util::future::try_join4;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, EventPath};
 use recadero_api::{Problem, Service};
+use recadero_core::advice::next_step::NextStep;
 use recadero_core::ids::EventId;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::replays::{ResendableEvent, StoredCopy};
@@ -29,7 +30,7 @@ use super::views::{View, Views};
 use crate::layout::flash::Flash;
 use crate::layout::page::{Page, show};
 use crate::texts::{Text, Texts};
-use crate::webhooks::enable::may_enable;
+use crate::webhooks::diagnosis::Diagnosis;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::webhooks::missing::LostNote;
@@ -77,7 +78,10 @@ struct DroppedEvents {
     event_types: Vec<(String, String)>,
     /// Whether events can be resent.
     may_resend: bool,
-    may_enable: bool,
+    /// `None` for a user who may only read.
+    step: Option<NextStep>,
+    /// What is wrong, if the webhook has to be repaired first.
+    problem: Option<String>,
 }
 
 struct Row {
@@ -147,6 +151,12 @@ async fn list(
         list.rows.iter().map(|event| (event.id.clone(), event.seq)).collect(),
     )
     .await?;
+    let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
+    let step = advice.next_step();
+    let mut problem = None;
+    if advice.is_under_repair() && step.is_some_and(NextStep::is_repair) {
+        problem = Diagnosis::of(&service, &page, &tab.path, &endpoint, &advice).map(|diagnosis| diagnosis.summary);
+    }
     let list = DroppedEvents {
         views,
         panel: Panel::new(texts, &tab.path, &params),
@@ -160,13 +170,14 @@ async fn list(
         rows: list.rows.into_iter().filter_map(|event| row(&service, texts, event, &names)).collect(),
         links,
         filters,
-        send_again,
+        send_again: send_again.map(|button| button.following(&advice)),
         discarded,
         progress,
         periods: Periods::new(&page, service.now_ms()),
         event_types: event_names::options(texts, &service.event_types),
         may_resend,
-        may_enable: may_enable(&page, &endpoint),
+        step: if page.may_write() { step } else { None },
+        problem,
         texts,
         page,
     };

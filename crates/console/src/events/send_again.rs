@@ -13,7 +13,9 @@ use axum::routing::post;
 use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::failures::Advice;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::ReplayFilter;
 use recadero_history::{Cause, Limit, ReplayPlan};
@@ -24,6 +26,7 @@ use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show_as};
 use crate::texts::{Text, Texts};
 use crate::webhooks::questions::endpoint_path;
+use crate::webhooks::quick_test::Place;
 use crate::widgets::confirm::Question;
 use crate::widgets::timestamp::Timestamp;
 use crate::widgets::webhook_name::WebhookName;
@@ -47,6 +50,7 @@ pub struct SendAgain {
     hint: Option<Text>,
     /// Whether the owner can add the events that were skipped or discarded.
     offers_discarded: bool,
+    is_recommended: bool,
 }
 
 /// The template escapes its values.
@@ -63,7 +67,13 @@ impl SendAgain {
             origin: origin.to_owned(),
             hint: None,
             offers_discarded: false,
+            is_recommended: false,
         }
+    }
+
+    /// Makes it the main button if resending is the next step.
+    pub fn following(self, advice: &Advice) -> Self {
+        Self { is_recommended: advice.next_step() == Some(NextStep::Resend), ..self }
     }
 
     /// The button above the log. Only the confirmation counts its events, because that can take seconds.
@@ -127,7 +137,8 @@ async fn replay(
             plan.missing.is_interrupted() || plan.missing.has(Cause::NotSearched(Limit::Count)) && !plan.is_estimate();
         selection.excludes_discarded = plan.filter.exclude_discarded;
         let page = page.in_workspace(&service, &at.workspace).await?;
-        return Ok(ask(page, &at, &endpoint, &selection, &plan, form.get("list")));
+        let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
+        return Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list")));
     }
     // Whoever has confirmed all events gets all or an error.
     plan.missing.require_finished()?;
@@ -138,14 +149,16 @@ async fn replay(
     let texts = &page.texts.replay;
     let started = if plan.is_estimate() { texts.started_uncounted.to_owned() } else { (texts.started)(replay.matched) };
     let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
-    Ok(flash.redirect(&page, &list_of(page.texts, &at, &replay.filter).0))
+    let is_repair = form.get("from") == Place::Overview.as_str();
+    let back = if is_repair { endpoint_path(&at) } else { list_of(page.texts, &at, &replay.filter).0 };
+    Ok(flash.redirect(&page, &back))
 }
 
 /// Asks for confirmation, or says that there is nothing to send. `origin` is the page with the button.
 fn ask(
     page: Page,
     at: &EndpointPath,
-    endpoint: &Endpoint,
+    (endpoint, advice): (&Endpoint, &Advice),
     selection: &Selection,
     plan: &ReplayPlan,
     origin: &str,
@@ -182,7 +195,19 @@ fn ask(
     }
     sentences.push(texts.replay.order.to_owned());
     sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
+    if selection.dropped != Some(false) {
+        sentences.extend(advice.accepted_status.map(texts.repair.probably_has));
+    }
+    let fails = advice.cause().is_some_and(|cause| cause.needs_repair());
+    let warning = match warning {
+        Some(warning) if fails => Some(format!("{} {warning}", texts.repair.not_repaired)),
+        None if fails => Some(texts.repair.not_repaired.to_owned()),
+        warning => warning,
+    };
     let mut fields = selection.fields();
+    if back == endpoint_path(at) {
+        fields.push(("from", Place::Overview.as_str().to_owned()));
+    }
     fields.extend(plan.filter.ended_before_ms.map(|at_ms| ("counted_until", at_ms.to_string())));
     fields.extend([("key", Uuid::new_v4().to_string()), ("confirmed", "1".to_owned())]);
     let since_ms = selection.since_ms.or(plan.since_ms).unwrap_or(0).max(endpoint.config.created_ms);
@@ -190,6 +215,7 @@ fn ask(
     let question = Question {
         title: title(plan.events),
         warning,
+        is_discouraged: fails,
         period: plan.filter.until_ms.map(|until_ms| (Timestamp(since_ms), Timestamp(until_ms))),
         effects: sentences,
         fields,

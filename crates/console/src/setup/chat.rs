@@ -1,6 +1,7 @@
 //! The format and the language in the form of a webhook, and the preview of a message.
 //!
-//! A new webhook's format follows its URL until the user chooses another one. That also works without scripts.
+//! A new webhook's format follows its URL until the user chooses another one. That also works without scripts. The URL of a
+//! flow does not show whether it wants messages or events, so the form asks.
 
 use std::sync::Arc;
 
@@ -25,6 +26,9 @@ use crate::texts::Texts;
 use crate::webhooks::test_event::sample_type;
 use crate::widgets::rate::RateValues;
 
+/// The value of the hidden field `suggested_format` while the form asks.
+const ASKED: &str = "asked";
+
 /// The values of the fields.
 #[derive(Clone, Default)]
 pub struct ChatValues {
@@ -32,6 +36,8 @@ pub struct ChatValues {
     pub format: Option<BodyFormat>,
     /// Whether the format comes from the URL.
     is_suggested: bool,
+    /// Whether the user has yet to choose it.
+    pub is_asked: bool,
     pub locale: Option<String>,
     /// The URL and the webhook's own rate, from which the channel's rate follows.
     url: String,
@@ -59,18 +65,23 @@ impl HtmlSafe for Preview {}
 impl ChatValues {
     pub fn from_form(form: &FormData, is_new: bool) -> Self {
         let is_suggested = is_new && ["", form.get("suggested_format")].contains(&form.get("format"));
-        let format =
-            if is_suggested { BodyFormat::of_host(form.get("url")) } else { BodyFormat::parse(form.get("format")) };
+        let is_asked = is_suggested && BodyFormat::is_flow(form.get("url"));
+        let format = match (is_asked, is_suggested) {
+            (true, _) => None,
+            (false, true) => BodyFormat::of_host(form.get("url")),
+            (false, false) => BodyFormat::parse(form.get("format")),
+        };
         let has_locale = format.is_some_and(BodyFormat::is_chat) && !form.get("locale").is_empty();
         let locale = has_locale.then(|| form.get("locale").to_owned());
         let rate = RateValues::from_form(form).parse().ok().flatten();
-        Self { format, is_suggested, locale, url: form.get("url").to_owned(), rate }
+        Self { format, is_suggested, is_asked, locale, url: form.get("url").to_owned(), rate }
     }
 
     pub fn from_config(config: &Config) -> Self {
         Self {
             format: Some(config.format),
             is_suggested: false,
+            is_asked: false,
             locale: config.locale.clone(),
             url: config.url.clone(),
             rate: config.rate,
@@ -121,11 +132,6 @@ impl Preview {
     }
 }
 
-/// The format to offer for a webhook that sends JSON to a chat service.
-pub fn format_to_offer(config: &Config) -> Option<BodyFormat> {
-    if config.format.is_json() { BodyFormat::of_host(&config.url) } else { None }
-}
-
 pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/preview", post(update))
 }
@@ -139,7 +145,8 @@ async fn update(
 ) -> Result<Response, Problem> {
     // The form of an existing webhook always has a format, and never a suggestion.
     let chat = ChatValues::from_form(&form, true);
-    let has_format_field = chat.selected() != form.get("format");
+    let has_format_field =
+        chat.selected() != form.get("format") || chat.is_asked != (form.get("suggested_format") == ASKED);
     let events: Vec<_> = form.get_all("events").map(str::to_owned).collect();
     let preview = Preview::of(&service, page.texts, &workspace, chat, &events).await?;
     Ok(show(&Preview { has_format_field, ..preview }))

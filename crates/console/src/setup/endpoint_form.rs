@@ -17,12 +17,14 @@ use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::serve::changes::Change;
-use recadero_api::{Errors, Problem, ProblemReason, Service};
+use recadero_api::{Code, Errors, Problem, ProblemReason, Service};
+use recadero_core::advice::known_answers::is_unsupported_chat;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::routing::conditions::Conditions;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::subscription::ALL_EVENTS;
 use recadero_core::settings::success::SuccessRule;
+use recadero_core::store::records::Endpoint;
 use recadero_core::webhook::custom_headers::CUSTOM_HEADERS_MAX;
 use uuid::Uuid;
 
@@ -38,7 +40,7 @@ use super::receiver_auth::AuthFields;
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show, show_as};
-use crate::layout::problem::explain;
+use crate::layout::problem::{self, explain};
 use crate::texts::{Text, Texts};
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::event_names;
@@ -177,6 +179,9 @@ async fn add(
         Uuid::parse_str(form.get("key")).map_or_else(|_| new_idempotency_key(), |key| key.to_string());
     let mut errors = Errors::default();
     errors.check(local_url::check_name(&service, &fields.url));
+    if fields.chat.is_asked {
+        errors.check(Err::<(), _>(problem::with_field(Code::InvalidBody, "format", ProblemReason::FormatNotChosen)));
+    }
     let create = Create::from(fields.to_patch(can_recover(&service) || fields.recover, &mut errors));
     let created = match errors.finish() {
         Ok(()) => {
@@ -213,13 +218,15 @@ async fn show_current(
     params: Params,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let config = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
+    let back = way_back(&service, &page, &at, &endpoint).await;
+    let config = endpoint.config;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let mut fields = Fields::from_config(&service.event_types, &config);
     if let Some(offered) = params.get("format").and_then(BodyFormat::parse) {
         fields.chat.format = Some(offered);
     }
-    show_edit_form(&service, page, &at, fields, config.version, None).await
+    show_edit_form(&service, page, (&at, &back), fields, config.version, None).await
 }
 
 async fn edit(
@@ -230,7 +237,9 @@ async fn edit(
     form: FormData,
 ) -> Result<Response, Problem> {
     let mut fields = Fields::from_form(&service.event_types, &form);
-    let current = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
+    let back = way_back(&service, &page, &at, &endpoint).await;
+    let current = endpoint.config;
     fields.prefer_typed_events(&service.event_types, current.events.iter().any(|event| event.as_str() != ALL_EVENTS));
     let version: u64 = form.get("key").parse().unwrap_or_default();
     let mut errors = Errors::default();
@@ -245,17 +254,21 @@ async fn edit(
         Err(problem) => Err(with_errors_of(problem, service.parse_patch(&patch))),
     };
     match changed {
-        Ok(_) => {
-            let settings = format!("{}/settings", endpoint_path(&at));
-            Ok(Flash::success(page.texts.endpoint_form.saved).redirect(&page, &settings))
-        }
+        Ok(_) => Ok(Flash::success(page.texts.endpoint_form.saved).redirect(&page, &back)),
         Err(problem) if problem.status() == StatusCode::NOT_FOUND => Err(problem),
         Err(problem) => {
             let fields = fields.with_current_secrets(&current);
             let page = page.in_workspace(&service, &at.workspace).await?;
-            show_edit_form(&service, page, &at, fields, version, Some(problem)).await
+            show_edit_form(&service, page, (&at, &back), fields, version, Some(problem)).await
         }
     }
+}
+
+/// The page that follows the form of an endpoint, below the console's path. A repair continues on the overview.
+async fn way_back(service: &Service, page: &Page, at: &EndpointPath, endpoint: &Endpoint) -> String {
+    let is_repair = endpoint.disabled.is_some()
+        || service.advice(page.url_access(), &at.workspace, endpoint).await.is_under_repair();
+    if is_repair { endpoint_path(at) } else { format!("{}/settings", endpoint_path(at)) }
 }
 
 /// Validates the URL as the user types. Responds with a fragment for the space below the field.
@@ -271,6 +284,10 @@ async fn check_url(
     }
     let (class, text) = match recadero_api::request::fields::url(&service.guard, url) {
         _ if url.is_empty() => ("hint", String::new()),
+        Ok(_) if is_unsupported_chat(url) => ("field-error", page.texts.chat.unsupported.to_owned()),
+        Ok(_) if ChatValues::from_form(&form, true).is_asked => {
+            ("field-question", (page.texts.problems.problem)(&ProblemReason::FormatNotChosen))
+        }
         Ok(_) => ("field-good", page.texts.endpoint_form.url_valid.to_owned()),
         Err(problem) => ("field-error", explain(page.texts, &problem).text),
     };
@@ -321,14 +338,14 @@ async fn show_add_form(
 async fn show_edit_form(
     service: &Service,
     page: Page,
-    at: &EndpointPath,
+    (at, back): (&EndpointPath, &str),
     fields: Fields,
     version: u64,
     problem: Option<Problem>,
 ) -> Result<Response, Problem> {
     let title = page.texts.endpoint_form.edit;
     let path = format!("{}{}", page.base(), endpoint_path(at));
-    let (action, cancel) = (format!("{path}/edit"), format!("{path}/settings"));
+    let (action, cancel) = (format!("{path}/edit"), format!("{}{back}", page.base()));
     show_form(service, page, &at.workspace, title, (action, cancel), FormKey::Version(version), fields, problem).await
 }
 

@@ -41,7 +41,7 @@ async fn ask_disable(
         return Ok(Flash::warning(page.texts.settings.already_disabled).redirect(&page, &back));
     }
     let page = page.in_workspace(&service, &at.workspace).await?;
-    Ok(questions::disable(page, &at, &endpoint, back))
+    Ok(questions::disable(&service, page, &at, &endpoint, back))
 }
 
 async fn disable(

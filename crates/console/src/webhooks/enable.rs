@@ -16,6 +16,8 @@ use recadero_api::history::attempts::Filter;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Code, Problem, Service, UrlAccess, audit};
+use recadero_core::advice::cause::Cause;
+use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::reporting::audit::AuditAction;
@@ -92,14 +94,23 @@ async fn ask(
         (false, _) => (texts.question, texts.effect),
     };
     let mut effects = vec![effect.to_owned()];
+    let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
+    if restorable > 0 {
+        effects.extend(advice.accepted_status.map(page.texts.repair.probably_has));
+    }
     effects.extend((dropped > restorable).then(|| (texts.not_restorable)(dropped - restorable)));
     effects.extend((endpoint.dropped.gone > 0).then(|| (texts.gone)(endpoint.dropped.gone)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
     let figures = Figures::new(page.texts, path, Undelivered::of(&endpoint, service.now_ms()));
+    let test = QuickTest::new(&service, &page, &at, &endpoint, &advice, Place::Enable);
+    let is_discouraged = test.is_some() && advice.next_step().is_some_and(NextStep::is_repair);
+    let fails = is_discouraged && advice.cause().is_some_and(Cause::needs_repair);
     let question = Question {
+        warning: fails.then(|| page.texts.repair.not_repaired.to_owned()),
+        is_discouraged,
         title: title(&WebhookName::of(&endpoint.config).text()),
         figures: (waiting + dropped > 0).then_some(figures),
-        test: QuickTest::find(&service, &page, &at, &endpoint, Place::Enable).await?,
+        test,
         effects,
         legend: texts.legend,
         choices: choices(&service, page.texts, &endpoint, restorable, service.speed(&at.workspace, &endpoint).await),

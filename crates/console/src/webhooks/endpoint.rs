@@ -12,6 +12,8 @@ use axum::routing::get;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::advice::next_step::Sending;
+use recadero_core::store::records::Endpoint;
 
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
@@ -24,6 +26,10 @@ use crate::setup::secret::Snippets;
 use crate::texts::{Text, Texts};
 use crate::widgets::panel::Panel;
 use crate::widgets::timestamp::Timestamp;
+use crate::widgets::webhook_name::WebhookName;
+
+/// The number of other disabled webhooks that are named.
+const SIBLINGS_MAX: usize = 5;
 
 #[derive(Template)]
 #[template(path = "console/webhooks/endpoint.html")]
@@ -34,6 +40,8 @@ struct EndpointPage {
     /// When the client certificate expires, if that is soon.
     certificate: Option<(Text, Timestamp)>,
     exclusions: Option<Exclusions>,
+    /// A sentence, and the names and paths of the first ones.
+    disabled_siblings: Option<(String, Vec<(String, String)>)>,
     live: Live,
     /// Receivers that confirm the URL, while it has to be verified.
     snippets: Option<Snippets>,
@@ -57,6 +65,7 @@ async fn endpoint(
     let tab = EndpointTab::new(&page, &at, &endpoint, live.state, Tab::Overview);
     Ok(show(&EndpointPage {
         texts,
+        disabled_siblings: disabled_siblings(&service, &page, &at, &endpoint).await?,
         panel: Panel::new(texts, &tab.path, &params),
         tab,
         certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), service.now_ms()),
@@ -69,4 +78,28 @@ async fn endpoint(
         snippets: endpoint.config.unverified.then(|| Snippets::new(texts, service.policy.signature.as_deref())),
         page,
     }))
+}
+
+/// The webhooks that failures have disabled, once this one is enabled: an outage often stops several. They are not in the
+/// part that is polled, because finding them reads all webhooks.
+async fn disabled_siblings(
+    service: &Service,
+    page: &Page,
+    at: &EndpointPath,
+    endpoint: &Endpoint,
+) -> Result<Option<(String, Vec<(String, String)>)>, Problem> {
+    if endpoint.sending() != Sending::Enabled {
+        return Ok(None);
+    }
+    let mut siblings = service.endpoints(page.url_access(), &at.workspace).await?;
+    siblings.retain(|sibling| sibling.sending() == Sending::DisabledByFailures);
+    if siblings.is_empty() {
+        return Ok(None);
+    }
+    let link = |sibling: &Endpoint| {
+        let path = format!("{}/workspaces/{}/endpoints/{}", page.base(), at.workspace, sibling.id);
+        (WebhookName::of(&sibling.config).text(), path)
+    };
+    let links = siblings.iter().take(SIBLINGS_MAX).map(link).collect();
+    Ok(Some(((page.texts.repair.others_disabled)(siblings.len()), links)))
 }

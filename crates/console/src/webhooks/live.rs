@@ -27,14 +27,14 @@ use super::distance::limiting_round_trip_ms;
 use super::endpoint_head::{EndpointHead, Tab};
 use super::figures::{Figures, Undelivered};
 use super::quota::Quota;
-use super::state::State;
+use super::state::{State, may_have_expired};
 use super::story::Story;
 use crate::events::contacts;
 use crate::events::event::batch::may_hide_failures;
 use crate::events::event_log::{Column, EventLog, LoggedEvent};
 use crate::events::retries::{Retries, retries};
 use crate::layout::page::{Page, show};
-use crate::texts::Texts;
+use crate::texts::{Text, Texts};
 use crate::widgets::chart::{self, Chart};
 use crate::widgets::sort::{Column as _, Heading};
 use crate::widgets::timestamp::duration_ms;
@@ -64,6 +64,8 @@ pub struct Live {
     quota: Option<Quota>,
     headings: [Heading; 2],
     events: Vec<LoggedEvent>,
+    /// What stands in their place if there are none.
+    no_events: Text,
     /// They come from the same read as the figures, so both agree. `None` without attempts.
     charts: Option<[Chart; 2]>,
     /// The new head and a sentence about the change, if the state is not the one that the page shows.
@@ -138,6 +140,7 @@ impl Live {
         if delay.as_ref().is_some_and(|delay| delay.is_warning) {
             story.tell_behind();
         }
+        let has_button = story.offers_speed_up();
         let hours = service.hours(workspace, &endpoint.id).await?;
         let has_attempts = hours.iter().any(|hour| hour.delivered + hour.failed > 0);
         Ok(Self {
@@ -147,13 +150,14 @@ impl Live {
             figures: figures.with_attempts(&hours),
             charts: has_attempts.then(|| [chart::attempts_per_hour(texts, &hours), chart::durations(texts, &hours)]),
             delay,
-            offers_speed_up: page.may_write() && remedy.is_some() && (is_late || suggestion.is_some()),
+            offers_speed_up: !has_button && page.may_write() && remedy.is_some() && (is_late || suggestion.is_some()),
             suggestion,
             may_hide_failures,
             retries: retries(service, texts, workspace, endpoint).await?,
             quota: Quota::of_endpoint(service, page, workspace, endpoint).await?,
             headings: [Heading::plain(texts.log.time, "w-3"), Heading::plain(texts.terms.duration, "w-2 number")],
             events,
+            no_events: if may_have_expired(service, endpoint) { texts.event.no_attempts } else { texts.log.empty },
             change: None,
             path,
         })

@@ -2,12 +2,13 @@
 
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::advice::next_step::NextStep;
+use recadero_core::failures::Advice;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_history::Lost;
 
 use super::questions::endpoint_path;
-use super::state::State;
 use crate::events::send_again::{Selection, SendAgain, may_resend};
 use crate::layout::page::Page;
 use crate::texts::Text;
@@ -33,12 +34,13 @@ pub struct LostNote {
 }
 
 impl Missing {
+    /// Tells the advice whether anything is left to resend.
     pub async fn find(
         service: &Service,
         page: &Page,
         at: &EndpointPath,
         endpoint: &Endpoint,
-        state: State,
+        advice: &mut Advice,
     ) -> Result<Self, Problem> {
         let lost = service.lost(&at.workspace, endpoint).await?;
         let mut missing = Self::default();
@@ -46,31 +48,33 @@ impl Missing {
             return Ok(missing);
         }
         let replay = service.find_replay(&at.workspace, &at.endpoint).await?;
-        // While other events fail, resent ones would only wait behind them.
-        let is_ready = matches!(state, State::New | State::Healthy | State::Dropped | State::Excluding)
-            || state == State::Behind && endpoint.health.probe.is_none()
-            || state == State::Failing && endpoint.backlog_events == 0;
+        let is_running = replay.as_ref().is_some_and(|replay| replay.state == ReplayState::Running);
+        let is_resent = |lost: &Lost| replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay));
+        let has_lost = lost.as_ref().is_some_and(|lost| lost.is_archived && !is_resent(lost));
+        advice.state.has_missed_events = !is_running && (has_lost || endpoint.dropped.missed() > 0);
+        let needs_repair = endpoint.disabled.is_some() || advice.next_step().is_some_and(NextStep::is_repair);
         let mut lost_since_ms = None;
         if let Some(lost) = lost {
             let texts = &page.texts.overview;
-            let advice = if !lost.is_archived {
+            let way_back = if !lost.is_archived {
                 texts.lost_for_good
-            } else if replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay)) {
+            } else if is_resent(&lost) {
                 texts.lost_resent
-            } else if is_ready {
+            } else if needs_repair || endpoint.paused {
+                texts.lost_until_repair
+            } else {
                 lost_since_ms = Some(lost.since_ms);
                 texts.lost_archived
-            } else {
-                texts.lost_until_repair
             };
-            missing.lost = Some(LostNote::new(page, &lost, advice, replay.as_ref()));
+            missing.lost = Some(LostNote::new(page, &lost, way_back, replay.as_ref()));
         }
         if let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running) {
             missing.progress = Some((page.texts.replay.running)(replay.resent, replay.matched));
-        } else if is_ready && may_resend(page, endpoint) {
+        } else if may_resend(page, endpoint) {
             let path = format!("{}{}", page.base(), endpoint_path(at));
             let offer = offer(service, page, endpoint, lost_since_ms);
-            missing.button = offer.map(|(selection, label)| SendAgain::named(page, &path, &path, selection, label));
+            let button = offer.map(|(selection, label)| SendAgain::named(page, &path, &path, selection, label));
+            missing.button = button.map(|button| button.following(advice));
         }
         Ok(missing)
     }

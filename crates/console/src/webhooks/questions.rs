@@ -1,12 +1,15 @@
 //! What is asked before an endpoint is disabled or deleted, or gets a new secret.
 
 use axum::response::Response;
+use recadero_api::Service;
 use recadero_api::request::path::EndpointPath;
 use recadero_core::credentials::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
 use recadero_core::store::records::Endpoint;
 
 use crate::layout::page::{Breadcrumb, Page};
+use crate::texts::Texts;
 use crate::widgets::confirm::{Choice, Question};
+use crate::widgets::timestamp::duration;
 use crate::widgets::webhook_name::WebhookName;
 
 /// The value of the parameter `from` if the action was chosen in the list of webhooks.
@@ -15,11 +18,15 @@ pub const FROM_LIST: &str = "list";
 /// The same as the query of a link.
 pub const FROM_LIST_QUERY: &str = "?from=list";
 
-pub fn disable(page: Page, at: &EndpointPath, endpoint: &Endpoint, back: String) -> Response {
+pub fn disable(service: &Service, page: Page, at: &EndpointPath, endpoint: &Endpoint, back: String) -> Response {
     let texts = page.texts;
     let question = Question {
         title: (texts.confirm.disable)(&WebhookName::of(&endpoint.config).text()),
-        effects: vec![(texts.confirm.disable_effect)(endpoint.backlog_events), texts.confirm.disable_undo.to_owned()],
+        effects: vec![
+            (texts.confirm.disable_effect)(endpoint.backlog_events),
+            waiting_limit(service, texts),
+            texts.confirm.disable_undo.to_owned(),
+        ],
         fields: from_field(at, &back),
         button: texts.actions.disable.to_owned(),
         action: format!("{}/disable", endpoint_path(at)),
@@ -27,6 +34,12 @@ pub fn disable(page: Page, at: &EndpointPath, endpoint: &Endpoint, back: String)
         ..Question::default()
     };
     show(page, at, endpoint, question)
+}
+
+/// How long the events of a disabled endpoint wait, and how many.
+pub fn waiting_limit(service: &Service, texts: &Texts) -> String {
+    let limits = &service.policy.limits;
+    (texts.overview.waiting_limit)(&duration(limits.backlog_age), limits.backlog_events)
 }
 
 pub fn delete(page: Page, at: &EndpointPath, endpoint: &Endpoint, back: String) -> Response {

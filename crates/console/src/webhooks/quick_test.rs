@@ -1,26 +1,23 @@
-//! *Test* for a disabled webhook: one click sends a sample, and the result appears below the button.
+//! *Test* for a webhook under repair: one click sends a sample, and the result appears below the button.
 //!
 //! The result comes from the log, so it survives the page's updates and needs no script.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::history::attempts::Filter;
-use recadero_api::history::events::has_changed_since;
+use recadero_api::Service;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::{Problem, Service};
+use recadero_core::advice::next_step::NextStep;
+use recadero_core::failures::Advice;
 use recadero_core::names;
 use recadero_core::store::records::Endpoint;
 
-use super::enable::may_enable;
+use super::diagnosis::Diagnosis;
 use super::questions::endpoint_path;
 use super::test_event::{sample_type, summary};
-use crate::events::event::exchange::AttemptDetails;
+use crate::events::attempt_summary::AttemptSummary;
 use crate::layout::flash::Flash;
 use crate::layout::page::Page;
 use crate::texts::Text;
-
-/// The number of the latest attempts among which the test is looked for.
-const ATTEMPTS: usize = 10;
 
 names! {
     /// The page that has the button.
@@ -52,38 +49,54 @@ pub struct QuickTest {
     place: Place,
     event_type: String,
     hint: Text,
-    /// The last test since the endpoint was disabled or changed.
-    last: Option<(Flash, AttemptDetails)>,
+    is_recommended: bool,
+    /// The last test, if neither an attempt nor a change has followed it.
+    last: Option<(Flash, AttemptSummary)>,
+    /// The overview has its own.
+    diagnosis: Option<Diagnosis>,
 }
 
 /// The template escapes its values.
 impl HtmlSafe for QuickTest {}
 
 impl QuickTest {
-    /// `None` unless the endpoint is disabled, and the user can test it.
-    pub async fn find(
+    /// `None` unless the endpoint is under repair, and the user can test it.
+    pub fn new(
         service: &Service,
         page: &Page,
         at: &EndpointPath,
         endpoint: &Endpoint,
+        advice: &Advice,
         place: Place,
-    ) -> Result<Option<Self>, Problem> {
-        let Some(disabled) = endpoint.disabled else { return Ok(None) };
-        if !may_enable(page, endpoint) || endpoint.config.unverified {
-            return Ok(None);
+    ) -> Option<Self> {
+        if !page.may_write() || !advice.is_under_repair() || endpoint.config.unverified {
+            return None;
         }
+        let texts = page.texts;
         let path = format!("{}{}", page.base(), endpoint_path(at));
-        let attempts = service.attempts(&at.workspace, &at.endpoint, &Filter::default(), None, ATTEMPTS).await?;
-        let last = attempts.into_iter().find(|attempt| {
-            attempt.is_test() && attempt.at_ms >= disabled.at_ms && !has_changed_since(attempt, &endpoint.config)
-        });
-        let last = last.map(|test| {
-            let message = summary(page.texts, service, endpoint, &test.row);
-            (message, AttemptDetails::new(service, page, &path, endpoint, None, test, false))
-        });
-        let event_type = sample_type(service, &endpoint.config.events).to_owned();
-        let hint =
-            if endpoint.config.format.is_chat() { page.texts.chat.test_hint } else { page.texts.repair.test_hint };
-        Ok(Some(Self { page: page.clone(), path, place, event_type, hint, last }))
+        let last = match &advice.latest {
+            Some((test, _)) if test.is_test() && !advice.state.has_changed => Some((
+                summary(page, service, endpoint, &test.row),
+                AttemptSummary::new(service, texts, endpoint, &path, test.clone()),
+            )),
+            _ => None,
+        };
+        let step = advice.next_step();
+        let diagnosis = match place {
+            Place::Enable if step.is_some_and(NextStep::is_repair) => {
+                Diagnosis::of(service, page, &path, endpoint, advice)
+            }
+            Place::Enable | Place::Overview => None,
+        };
+        Some(Self {
+            page: page.clone(),
+            path,
+            place,
+            event_type: sample_type(service, &endpoint.config.events).to_owned(),
+            hint: if endpoint.config.format.is_chat() { texts.chat.test_hint } else { texts.repair.test_hint },
+            is_recommended: step == Some(NextStep::Test),
+            last,
+            diagnosis,
+        })
     }
 }

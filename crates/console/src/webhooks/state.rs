@@ -3,11 +3,14 @@
 //! The API has three statuses, and an endpoint that fails every attempt is still `enabled`. People want to know whether
 //! their events arrive, so the console derives the state from the last attempt as well.
 
+use std::time::Duration;
+
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::names;
 use recadero_core::reporting::notice::DisableReason;
@@ -139,6 +142,7 @@ impl StateWithCause {
         let next = next_ms.map(|at_ms| (texts.terms.next_attempt, Timestamp(at_ms)));
         let since = endpoint.disabled.map(|disabled| (texts.terms.since, Timestamp(disabled.at_ms)));
         let (cause, time) = match state {
+            State::New if may_have_expired(service, endpoint) => (texts.overview.quiet.to_owned(), None),
             State::New => (texts.state.no_attempts.to_owned(), None),
             State::Behind if last_failure.is_some() => (failure().unwrap_or_default(), next),
             State::Healthy | State::Behind | State::Dropped => {
@@ -154,6 +158,13 @@ impl StateWithCause {
         };
         Self { state, label: state.label(texts), cause, time }
     }
+}
+
+/// Whether an endpoint is older than its log, so that an empty log does not mean that it has never had an event.
+pub fn may_have_expired(service: &Service, endpoint: &Endpoint) -> bool {
+    // A workspace can shorten the time to one day.
+    let shortest = service.policy.limits.log_age.min(Duration::from_secs(24 * 60 * 60));
+    endpoint.config.created_ms + millis(shortest) < service.now_ms()
 }
 
 /// Why an endpoint was disabled automatically.

@@ -1,4 +1,4 @@
-//! The state of an endpoint in a headline, its cause, and what its owner can do.
+//! The state of an endpoint in a headline, with its [`Advice`]. Every step of a repair returns to this part of the overview.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
@@ -6,25 +6,26 @@ use recadero_api::endpoints::health::{Health, HealthState};
 use recadero_api::request::path::EndpointPath;
 use recadero_api::workspace::audit_log::AuditFilter;
 use recadero_api::{Problem, Service};
-use recadero_core::failures::count_causes;
+use recadero_core::advice::known_answers::location;
+use recadero_core::advice::next_step::NextStep;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::failures::{Advice, QuotaShares, count_causes};
 use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::reporting::audit::{AuditAction, AuditEntry};
 use recadero_core::reporting::notice::DisableReason;
-use recadero_core::settings::policy::QuotaScope;
 use recadero_core::store::records::{Consequence, Disabled, Endpoint};
 use recadero_core::store::seek::Seek;
-use recadero_texts::Explanation;
 
-use super::failures_by_webhook;
+use super::diagnosis::Diagnosis;
 use super::missing::Missing;
+use super::questions::waiting_limit;
 use super::quick_test::{Place, QuickTest};
-use super::state::State;
+use super::state::{State, may_have_expired};
 use crate::events::attempt_summary::path_segment;
 use crate::layout::page::Page;
-use crate::setup::accept_status::AcceptStatus;
-use crate::setup::chat::format_to_offer;
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::{Timestamp, duration};
+use crate::widgets::webhook_name::WebhookName;
 use crate::widgets::{body, result};
 
 /// The number of entries of the audit log, newest first, that may say who disabled an endpoint.
@@ -42,17 +43,18 @@ pub struct Story {
     title: String,
     /// Whether the headline says that the webhook works, but does not catch up.
     is_behind: bool,
-    /// The last attempt, if it has failed.
+    step: Option<NextStep>,
+    diagnosis: Option<Diagnosis>,
+    /// The attempt that the diagnosis is about, if it has failed.
     failure: Option<Failure>,
     /// What else the owner should know, such as what happens next.
     facts: Vec<String>,
     /// Times that belong to the state, and what they mean.
     times: Vec<(Text, Timestamp)>,
-    /// The most important one is first.
     actions: Vec<Action>,
     quota: Option<ExceededQuota>,
     missing: Missing,
-    /// With it, the page shows the steps of a repair: what went wrong, *Test* and *Enable*.
+    /// With it, the page shows the steps of a repair: what went wrong, *Test*, and *Enable* or *Resend*.
     test: Option<QuickTest>,
 }
 
@@ -60,10 +62,6 @@ pub struct Story {
 impl HtmlSafe for Story {}
 
 struct Failure {
-    explanation: Explanation,
-    accept: Option<AcceptStatus>,
-    /// The form of the webhook, if its chat channel needs a new URL.
-    edit_path: Option<String>,
     /// The result in a few words.
     label: String,
     /// What the receiver wrote, or what the log says about an attempt without a response.
@@ -76,6 +74,7 @@ struct Failure {
 struct Action {
     label: Text,
     path: String,
+    is_main: bool,
 }
 
 /// The failures for which an endpoint was disabled.
@@ -95,32 +94,35 @@ impl Story {
     ) -> Result<Self, Problem> {
         let path = endpoint_path(page, workspace, endpoint);
         let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
-        let is_about_failure = !matches!(state, State::Paused | State::Unverified | State::Postponed);
+        let mut advice = service.advice(page.url_access(), workspace, endpoint).await;
+        let missing = Missing::find(service, page, &at, endpoint, &mut advice).await?;
+        let diagnosis = Diagnosis::of(service, page, &path, endpoint, &advice);
         let mut story = Self {
             texts: page.texts,
             state,
             title: String::new(),
             is_behind: false,
-            failure: Failure::of_last_attempt(service, page, &path, endpoint).filter(|_| is_about_failure),
+            step: advice.next_step(),
+            failure: diagnosis.as_ref().and_then(|_| Failure::of(service, page, &path, endpoint, &advice)),
+            diagnosis,
             facts: Vec::new(),
             times: Vec::new(),
             actions: Vec::new(),
             quota: None,
-            missing: Missing::find(service, page, &at, endpoint, state).await?,
-            test: QuickTest::find(service, page, &at, endpoint, Place::Overview).await?,
+            missing,
+            test: QuickTest::new(service, page, &at, endpoint, &advice, Place::Overview),
         };
         match endpoint.disabled.filter(|_| state != State::Paused) {
-            Some(disabled) => story.tell_disabled(service, page, workspace, endpoint, disabled).await?,
-            None => story.tell_enabled(service, page, &path, endpoint),
+            Some(disabled) => {
+                story.tell_disabled(service, page, workspace, endpoint, disabled, advice.shares.as_ref()).await?;
+            }
+            None => story.tell_enabled(service, page, &path, endpoint, &advice),
         }
         if state == State::Excluding {
             let (texts, counts) = (&page.texts.exclusions, service.condition_counts(workspace, &endpoint.id).await?);
             story.facts.push((texts.all)(counts.excluded));
-            story.actions.push(Action { label: texts.review, path: format!("{path}/settings") });
-        }
-        // Resent events would fail as well until the status is accepted.
-        if story.failure.as_ref().is_some_and(|failure| failure.accept.is_some()) {
-            story.missing.button = None;
+            let is_main = story.step.is_none() || advice.latest.is_none();
+            story.actions.push(Action { label: texts.review, path: format!("{path}/settings"), is_main });
         }
         if !page.may_write() {
             story.actions.clear();
@@ -136,6 +138,11 @@ impl Story {
         }
     }
 
+    /// Whether its main button leads to *Speed up deliveries*.
+    pub fn offers_speed_up(&self) -> bool {
+        self.step == Some(NextStep::SpeedUp)
+    }
+
     /// The number of lost events that the receiver may still lack.
     pub fn lost_events(&self) -> u64 {
         self.missing.lost.as_ref().map_or(0, |lost| lost.events)
@@ -146,13 +153,18 @@ impl Story {
         self.state == State::DisabledAutomatically
     }
 
-    fn tell_enabled(&mut self, service: &Service, page: &Page, path: &str, endpoint: &Endpoint) {
+    fn tell_enabled(&mut self, service: &Service, page: &Page, path: &str, endpoint: &Endpoint, advice: &Advice) {
         let texts = &page.texts.overview;
         let missing = (texts.missing)(endpoint.dropped.missed());
         let catching_up = (texts.catching_up)(endpoint.backlog_events);
         let has_backlog = endpoint.oldest_ms.is_some_and(|at_ms| at_ms + BACKLOG_AGE_MIN_MS < service.now_ms())
             || Health::of(endpoint, service).state == HealthState::Starting;
+        let has_failed_test = advice.state.is_tested && advice.cause().is_some_and(|cause| cause.needs_repair());
+        let has_passed_test = advice.state.is_tested
+            && advice.latest.as_ref().is_some_and(|(test, _)| test.row.outcome == Outcome::Delivered);
         let (title, next) = match self.state {
+            State::New | State::Healthy | State::Dropped if has_failed_test => (texts.test_failed, None),
+            State::New if may_have_expired(service, endpoint) => (texts.quiet, Some(texts.new_next)),
             State::New => (texts.new, Some(texts.new_next)),
             State::Behind => (catching_up.as_str(), None),
             State::Healthy if has_backlog => (catching_up.as_str(), None),
@@ -161,8 +173,11 @@ impl Story {
             State::Dropped => (missing.as_str(), Some(texts.missing_next)),
             State::Excluding => (page.texts.exclusions.title, None),
             State::Postponed => (texts.postponed, Some(texts.postponed_next)),
+            State::Retrying | State::Failing if has_passed_test => (texts.test_passed, None),
             State::Retrying => (texts.retrying, None),
-            State::Failing if endpoint.health.probe.is_some() => (texts.unavailable, Some(texts.unavailable_next)),
+            State::Failing if endpoint.health.probe.is_some() => {
+                (texts.unavailable, (endpoint.backlog_events > 0).then_some(texts.unavailable_next))
+            }
             State::Failing if has_dropped_last(endpoint) => (texts.dropped, None),
             State::Failing => (texts.failed, None),
             State::DisabledAutomatically | State::DisabledManually | State::Unverified => {
@@ -173,7 +188,6 @@ impl Story {
         title.clone_into(&mut self.title);
         self.facts.extend(next.map(str::to_owned));
         match (&endpoint.last_attempt, self.state) {
-            (_, State::New) => self.actions.push(Action { label: texts.send_test, path: format!("{path}/test") }),
             (_, State::Behind) if self.failure.is_some() => self.add_next_attempt(service, endpoint.next_probe_ms),
             (Some(last), State::Healthy | State::Behind | State::Dropped) => {
                 self.times.push((page.texts.state.last_delivery, Timestamp(last.at_ms)));
@@ -181,6 +195,20 @@ impl Story {
             (Some(last), State::Retrying | State::Failing) => {
                 let retry_ms = last.next_attempt_ms.filter(|_| endpoint.backlog_events > 0);
                 self.add_next_attempt(service, endpoint.next_probe_ms.or(retry_ms));
+            }
+            _ => {}
+        }
+        if has_failed_test {
+            self.state = State::Failing;
+        }
+        match self.step {
+            Some(NextStep::Test) if self.test.is_none() => {
+                let is_main = self.state != State::Excluding;
+                self.actions.push(Action { label: texts.send_test, path: format!("{path}/test"), is_main });
+            }
+            Some(NextStep::SpeedUp) => {
+                let label = page.texts.speed_up.title;
+                self.actions.push(Action { label, path: format!("{path}/speed-up"), is_main: true });
             }
             _ => {}
         }
@@ -193,6 +221,7 @@ impl Story {
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
         Disabled { reason, at_ms }: Disabled,
+        shares: Option<&QuotaShares>,
     ) -> Result<(), Problem> {
         let (texts, path) = (&page.texts.overview, endpoint_path(page, workspace, endpoint));
         let (title, next) = match reason {
@@ -200,29 +229,34 @@ impl Story {
             DisableReason::Gone if endpoint.config.format.is_chat() => (page.texts.chat.disabled, None),
             DisableReason::Gone => (texts.disabled_by_gone, None),
             DisableReason::Exhausted => (texts.disabled_by_event, None),
-            DisableReason::Manual => (texts.disabled_manually, Some(texts.disabled_next)),
+            DisableReason::Manual => (texts.disabled_manually, None),
             DisableReason::Unverified => (texts.unverified, Some(texts.unverified_next)),
         };
         title.clone_into(&mut self.title);
         self.facts.extend(next.map(str::to_owned));
         self.times.push((page.texts.terms.since, Timestamp(at_ms)));
-        if let (DisableReason::Unverified, Some(offered)) = (reason, format_to_offer(&endpoint.config)) {
-            self.actions.push(Action {
-                label: page.texts.chat.offer_short,
-                path: format!("{path}/edit?format={}", offered.as_str()),
-            });
+        if let (DisableReason::Unverified, Some(NextStep::ChangeFormat(format))) = (reason, self.step) {
+            let path = format!("{path}/edit?format={}", format.as_str());
+            self.actions.push(Action { label: page.texts.chat.offer_short, path, is_main: true });
         }
-        self.actions.push(Action { label: page.texts.enable_label(endpoint), path: format!("{path}/enable") });
+        self.actions.push(Action {
+            label: page.texts.enable_label(endpoint),
+            path: format!("{path}/enable"),
+            is_main: self.step == Some(NextStep::Enable),
+        });
         match reason {
             DisableReason::Quota => {
-                self.quota = Some(ExceededQuota::find(service, page, workspace, endpoint, at_ms).await?);
+                self.quota = Some(ExceededQuota::find(service, page, workspace, endpoint, at_ms, shares).await?);
             }
-            DisableReason::Manual => self.facts.extend(disabled_by(service, page.texts, workspace, endpoint).await?),
+            DisableReason::Manual => {
+                self.facts.push(format!("{} {}", texts.disabled_next, waiting_limit(service, page.texts)));
+                self.facts.extend(disabled_by(service, page.texts, workspace, endpoint).await?);
+            }
             DisableReason::Exhausted => {
                 if let Some(held) = held_event(service, workspace, endpoint, at_ms).await? {
                     self.facts.push(texts.disabled_by_event_next.to_owned());
                     let path = format!("{path}/events/{}/skip", path_segment(&held));
-                    self.actions.push(Action { label: texts.skip, path });
+                    self.actions.push(Action { label: texts.skip, path, is_main: false });
                 }
             }
             DisableReason::Gone | DisableReason::Unverified => {}
@@ -242,28 +276,19 @@ impl Story {
 }
 
 impl Failure {
-    fn of_last_attempt(service: &Service, page: &Page, endpoint_path: &str, endpoint: &Endpoint) -> Option<Self> {
-        let last = endpoint.last_attempt.as_ref()?;
-        let (row, has_response) = (&last.row, last.row.status.is_some());
-        let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.remarks, &row.detail) };
-        let mut explanation = Explanation::of_row(
-            page.context.locale,
-            row,
-            endpoint.config.format,
-            &endpoint.config.policy_under(&service.policy),
-        )?;
-        if row.status == Some(400) && format_to_offer(&endpoint.config).is_some() {
-            page.texts.chat.refuses_json.clone_into(&mut explanation.cause);
-            page.texts.chat.change_format.clone_into(&mut explanation.action);
-        }
-        let is_channel_gone = endpoint.config.format.is_chat() && matches!(row.status, Some(404 | 410));
+    fn of(service: &Service, page: &Page, endpoint_path: &str, endpoint: &Endpoint, advice: &Advice) -> Option<Self> {
+        let (attempt, _) = advice.latest.as_ref()?;
+        let row = &attempt.row;
+        let Outcome::Failed(_) = row.outcome else { return None };
+        let text = match (row.status, location(&row.response_headers)) {
+            (None, _) => (page.texts.remarks)(&row.remarks, &row.detail),
+            (Some(_), Some(target)) if advice.next_step() == Some(NextStep::ChangeUrl) => format!("Location: {target}"),
+            (Some(_), _) => row.excerpt.clone(),
+        };
         Some(Self {
-            explanation,
-            edit_path: (is_channel_gone && page.may_write()).then(|| format!("{endpoint_path}/edit")),
-            accept: AcceptStatus::offer(service, page, endpoint_path, &endpoint.config, row),
             label: result::label(page.texts, row, endpoint.config.timeout_under(&service.policy)),
             text: body::format_text(text.trim()).text,
-            path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), last.number),
+            path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), attempt.number),
         })
     }
 }
@@ -276,25 +301,37 @@ impl ExceededQuota {
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
         at_ms: u64,
+        shares: Option<&QuotaShares>,
     ) -> Result<Self, Problem> {
         let (texts, rule) = (&page.texts.overview, service.policy.quota);
         let failures = service.recent_failures(workspace, &endpoint.id, at_ms).await?;
         let total = rule.limit + 1;
-        // Attempts that overlap are in the log, but count only once.
-        let own = u32::try_from(failures.len()).unwrap_or(total).min(total);
         let mut facts = vec![(texts.quota_exceeded)(rule.limit, &duration(rule.window))];
         if failures.len() > total as usize {
             facts.push(texts.overlapping.to_owned());
         }
-        if rule.scope == QuotaScope::Workspace && own < total {
+        if let Some(shares) = shares.filter(|shares| !shares.siblings.is_empty() || shares.others > 0) {
             facts.push(page.texts.quota.shared.to_owned());
-            facts.push(failures_by_webhook::describe(service, page, workspace, endpoint, at_ms, (own, total)).await?);
+            facts.push(describe_shares(page.texts, endpoint, shares));
         }
         let error = |(cause, count)| {
             (count, result::failure(page.texts, cause, endpoint.config.timeout_under(&service.policy)))
         };
         Ok(Self { facts, errors: count_causes(&failures).into_iter().map(error).collect() })
     }
+}
+
+/// Names the webhooks with their failures: "This webhook 15, /recovering 10".
+fn describe_shares(texts: &Texts, endpoint: &Endpoint, shares: &QuotaShares) -> String {
+    let name = WebhookName::of(&endpoint.config);
+    let mut parts = vec![format!("{} {}", texts.quota.this_webhook, shares.own)];
+    for (sibling, failures) in &shares.siblings {
+        parts.push(format!("{} {failures}", WebhookName::of(&sibling.config).text_next_to(&name)));
+    }
+    if shares.others > 0 {
+        parts.push(format!("{} {}", texts.quota.other_webhooks, shares.others));
+    }
+    parts.join(", ")
 }
 
 /// The event whose last attempt disabled an endpoint at `at_ms`, unless it has been skipped since.

@@ -12,13 +12,17 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::setup::sample::EditedSample;
 use recadero_api::{Problem, Service, audit};
+use recadero_core::advice::cause::Cause;
+use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::events::chat_message::{ChatEvent, ChatMessage, Occasion};
 use recadero_core::ids::{EventId, EventType};
 use recadero_core::settings::subscription::is_subscribed;
 use recadero_core::store::records::{AttemptRow, Endpoint};
+use recadero_texts::Explanation;
 use serde::de::IgnoredAny;
 
+use super::correction::Correction;
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::questions::endpoint_path;
@@ -50,7 +54,14 @@ struct TestPage {
     language: String,
     chat_service: Text,
     /// `None` if no event was sent.
-    attempt: Option<AttemptDetails>,
+    result: Option<TestResult>,
+}
+
+struct TestResult {
+    attempt: AttemptDetails,
+    correction: Correction,
+    /// Whether the next step is on the overview.
+    continues_repair: bool,
 }
 
 /// The event in the form.
@@ -120,18 +131,24 @@ async fn send(
         return show_event(&service, page, &at, &endpoint, event, None).await;
     }
     let (sent, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &event.event_type, edited).await?;
-    // The other pages read the result from the log. A test that is not in the log has no number.
+    let advice = service.advice_after(page.url_access(), &at.workspace, &endpoint, Some(&attempt)).await;
+    let message = summary(&page, &service, &endpoint, &attempt.row);
+    // A page under repair reads the result from the log. A test that is not in the log has no number.
     if let Some(place) = Place::parse(form.get("from"))
         && attempt.number > 0
-        && endpoint.disabled.is_some()
     {
-        return Ok(page.context.redirect(&place.result_path(&at)));
+        if advice.is_under_repair() {
+            return Ok(page.context.redirect(&place.result_path(&at)));
+        }
+        return Ok(message.redirect(&page, &endpoint_path(&at)));
     }
-    page.context.flash = Some(summary(texts, &service, &endpoint, &attempt.row));
+    page.context.flash = Some(message);
     (event.id, event.body) = (sent.id.to_string(), indent(&String::from_utf8_lossy(&sent.body)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
     let attempt = AttemptDetails::new(&service, &page, &path, &endpoint, Some(&sent), attempt, true);
-    show_event(&service, page, &at, &endpoint, event, Some(attempt)).await
+    let correction = Correction::new(&page, &path, &endpoint, &advice);
+    let continues_repair = matches!(advice.next_step(), Some(NextStep::Enable | NextStep::Resend));
+    show_event(&service, page, &at, &endpoint, event, Some(TestResult { attempt, correction, continues_repair })).await
 }
 
 async fn show_event(
@@ -140,7 +157,7 @@ async fn show_event(
     at: &EndpointPath,
     endpoint: &Endpoint,
     event: Draft,
-    attempt: Option<AttemptDetails>,
+    result: Option<TestResult>,
 ) -> Result<Response, Problem> {
     let texts = page.texts;
     let mut samples = event_names::choices(texts, &service.event_types, std::slice::from_ref(&event.event_type));
@@ -167,7 +184,7 @@ async fn show_event(
         },
         samples,
         event,
-        attempt,
+        result,
         page,
     }))
 }
@@ -193,12 +210,18 @@ fn is_object(text: &str) -> bool {
     serde_json::from_str::<BTreeMap<String, IgnoredAny>>(text).is_ok()
 }
 
-pub fn summary(texts: &Texts, service: &Service, endpoint: &Endpoint, row: &AttemptRow) -> Flash {
-    match row.outcome {
-        Outcome::Delivered => Flash::success((texts.test.delivered)(row.duration_ms)),
-        _ => Flash::failure((texts.test.failed)(
-            &result::label(texts, row, endpoint.config.timeout_under(&service.policy)),
-            row.duration_ms,
-        )),
+pub fn summary(page: &Page, service: &Service, endpoint: &Endpoint, row: &AttemptRow) -> Flash {
+    let texts = page.texts;
+    let config = &endpoint.config;
+    if row.outcome != Outcome::Delivered {
+        let label = result::label(texts, row, config.timeout_under(&service.policy));
+        return Flash::failure((texts.test.failed)(&label, row.duration_ms));
     }
+    let delivered = (texts.test.delivered)(row.duration_ms);
+    if config.cause_of(row, &service.policy) == Some(Cause::WebPage)
+        && let Some(doubt) = Explanation::of_row(page.context.locale, row, Some(config), &service.policy)
+    {
+        return Flash::warning([delivered, doubt.what, doubt.cause, doubt.action].join(" "));
+    }
+    Flash::success(delivered)
 }

@@ -44,6 +44,8 @@ pub struct Question {
     /// The button that does it.
     pub button: String,
     pub is_dangerous: bool,
+    /// Whether another step is recommended first.
+    pub is_discouraged: bool,
     /// Where the form is posted, below the console's path.
     pub action: String,
     /// Where to return to without doing it, below the console's path.

@@ -40,6 +40,19 @@ impl BodyFormat {
         services.into_iter().find(|(_, domains)| is_in_domains(url, domains)).map(|(format, _)| format)
     }
 
+    /// Whether a URL is that of a flow in Power Automate or Logic Apps. A flow may post to Teams, or want the event itself.
+    pub fn is_flow(url: &str) -> bool {
+        is_in_domains(url, WORKFLOW_DOMAINS)
+    }
+
+    /// The format that the host of a URL expects, if it cannot read `current`.
+    pub fn instead_of(current: Self, url: &str) -> Option<Self> {
+        if current.is_json() && Self::is_flow(url) {
+            return None;
+        }
+        Self::of_host(url).filter(|expected| *expected != current)
+    }
+
     /// The name for people.
     pub fn label(self) -> &'static str {
         match self {
@@ -125,7 +138,8 @@ fn is_slack_workflow(url: &str) -> bool {
     Url::parse(url).is_ok_and(|url| url.path().starts_with("/triggers/"))
 }
 
-fn is_in_domains(url: &str, domains: &[&str]) -> bool {
+/// Whether the host of a URL is one of these domains, or below one.
+pub(crate) fn is_in_domains(url: &str, domains: &[&str]) -> bool {
     let Ok(url) = Url::parse(url) else { return false };
     let host = url.host_str().unwrap_or_default();
     domains.iter().filter_map(|domain| host.strip_suffix(domain)).any(|start| start.is_empty() || start.ends_with('.'))

@@ -1,5 +1,6 @@
 //! The records that people configure and look up: workspaces, endpoints, attempts and dropped events.
 
+mod causes;
 mod chat;
 #[cfg(any(test, feature = "testing"))]
 mod testing;

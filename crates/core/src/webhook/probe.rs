@@ -53,7 +53,7 @@ pub async fn probe_with(
     let lease = lease(lane, endpoint, event);
     let batch = lease.config.batch.map(|_| Batch::new(&lease, Vec::new(), 0));
     let attempted = endpoints.send_with(&lease, batch.as_ref(), Purpose::Test, at, begin_by).await?;
-    let outcome = attempted.result.outcome(success);
+    let outcome = lease.config.outcome_of(&attempted, success);
     if let Outcome::Failed(reason) = outcome {
         let LaneId { workspace, endpoint, .. } = &lease.lane;
         let (event_id, detail) = (&lease.event.id, attempted.detail());

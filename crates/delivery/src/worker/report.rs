@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt, Outcome};
-use recadero_core::attempts::health::{FailureScope, failure_scope_in};
+use recadero_core::attempts::health::FailureScope;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::observe::trace::{AttemptAttributes, EventAttributes};
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
@@ -147,11 +147,11 @@ impl Report<'_> {
             });
         }
         if committed.disabled {
+            let body = handled.attempted.as_ref().map_or("", FinishedAttempt::excerpt);
             telemetry.emit(&TelemetryEvent::Disabled {
                 workspace: &lane.workspace,
                 endpoint: &lane.endpoint,
-                reason: match failure_scope_in(lease.config.format, handled.outcome, self.status(), context.policy.gone)
-                {
+                reason: match lease.config.failure_scope(handled.outcome, self.status(), body, &context.policy) {
                     _ if committed.exhausted => DisableReason::Exhausted,
                     FailureScope::Gone => DisableReason::Gone,
                     FailureScope::Event | FailureScope::Endpoint | FailureScope::TokenServer => DisableReason::Quota,

@@ -1,5 +1,7 @@
 //! Writes the text of an e-mail in English or Spanish, as plain text and as HTML.
 //!
+//! - A summary comes first, and fits a phone's screen: which webhook, what happened, what is at stake until when, and one
+//!   button. The details follow it.
 //! - The sentences are in [`Mail`], and the two layouts in `templates/mail`.
 //! - This module chooses the sentences and prepares the values. Each is one line of limited length without control
 //!   characters. The HTML template escapes them.
@@ -7,11 +9,13 @@
 //!   access.
 
 use askama::Template;
+use recadero_core::advice::cause::Cause;
+use recadero_core::advice::next_step::NextStep;
+use recadero_core::clock::millis;
 use recadero_core::failures::FailureCause;
 use recadero_core::parsing::masking::{mask_response, mask_urls, masked_url};
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_core::reporting::notice::Notice;
-use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_texts::Explanation;
@@ -20,6 +24,7 @@ use url::Url;
 
 use super::catching_up;
 use super::facts::{Facts, Lost};
+use super::what_to_do::WhatToDo;
 
 /// The maximum length of a response excerpt, in characters and in lines.
 const EXCERPT_CHARS_MAX: usize = 300;
@@ -95,13 +100,18 @@ struct View {
     /// The masked URL, or a note that the endpoint has been deleted.
     url: String,
     description: String,
-    /// The waiting and the dropped events.
-    figures: Vec<Figure>,
-    explanation: Option<Explanation>,
-    /// What to do. Empty if the endpoint has been deleted.
-    advice: String,
+    what_happened: Option<String>,
+    /// How many events are not delivered, and until when they are kept.
+    stake: Option<String>,
     link: Option<String>,
     button: &'static str,
+    /// The rules behind the opening. The details begin here.
+    background: Option<String>,
+    /// The waiting and the dropped events.
+    figures: Vec<Figure>,
+    likely_cause: Option<String>,
+    /// What to do. Empty if the endpoint has been deleted.
+    advice: String,
     /// The way through the platform's own pages.
     path: Option<String>,
     /// The page that explains how to verify signatures, if the receiver has refused the request.
@@ -138,34 +148,24 @@ impl View {
         let policy = own_policy.as_deref().unwrap_or(policy);
         let values = values(locale, notice, facts, policy);
         let fill = |sentence: &str| fill(sentence, &values);
-        let is_disabled = endpoint.is_some_and(|endpoint| endpoint.disabled.is_some());
-        let is_about_drops = matches!(occasion, Occasion::Dropping | Occasion::Expiring);
-        // Enabling restores dropped events in order. Resending would put them behind those that wait.
-        let is_about_backlog =
-            matches!(occasion, Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted);
-        let asks_to_enable = (occasion.is_disabling() || is_about_drops || is_about_backlog) && is_disabled;
-        let has_remedy = catching_up::remedy(facts).is_some();
-        let needs_repair = !has_remedy
-            && occasion != Occasion::Manual
-            && endpoint.is_some()
-            && (is_disabled || !occasion.is_disabling());
-        let last = facts.last.as_ref();
-        let format = endpoint.map_or(BodyFormat::Json, |endpoint| endpoint.config.format);
-        let explanation =
-            last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, format, policy));
-        let advice = endpoint
-            .map(|endpoint| advice(Texts::of(locale), occasion, facts, endpoint, explanation.as_ref(), lost).join(" "));
+        let what_to_do = WhatToDo::of(occasion, facts, lost, policy);
+        let advice = what_to_do.as_ref().map(|what_to_do| &what_to_do.advice);
+        let step = advice.and_then(|advice| advice.next_step());
+        let failure = what_to_do.as_ref().and_then(WhatToDo::failure);
+        let config = endpoint.map(|endpoint| &endpoint.config);
+        let explanation = failure.and_then(|failure| Explanation::of_failure(locale, &failure.row, config, policy));
+        let sibling = advice.and_then(|advice| {
+            let (sibling, failures) = advice.blamed_sibling()?;
+            Some((Texts::of(locale).repair.sibling)(&name(sibling), *failures, advice.shares.as_ref()?.own))
+        });
+        let mut sentences = Vec::from_iter(explanation.as_ref().map(|explanation| explanation.action.as_str()));
+        sentences.extend(what_to_do.iter().flat_map(|what_to_do| what_to_do.sentences(Texts::of(locale))));
+        let (button, below) = what_to_do.as_ref().map_or(("", ""), |what_to_do| what_to_do.button(Texts::of(locale)));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
-        let (below, button) = match (asks_to_enable, is_about_drops) {
-            (true, _) => ("", texts.enable_button),
-            (false, true) => ("/dropped", texts.dropped_button),
-            // Lost events are resent on the first page.
-            (false, false) if has_remedy && occasion != Occasion::Evicted => {
-                ("/speed-up", Texts::of(locale).speed_up.title)
-            }
-            (false, false) => ("", texts.open_button),
-        };
-        let is_refused = needs_repair && last.is_some_and(|last| matches!(last.row.status, Some(401 | 403)));
+        let asks_to_enable = button == texts.enable_button;
+        let failure_cause = failure.zip(config).and_then(|(failure, config)| config.cause_of(&failure.row, policy));
+        let is_refused = matches!(failure_cause, Some(Cause::Unauthorized | Cause::Forbidden));
+        let last = facts.last.as_ref();
         let cause = |cause| locale.failure_cause(cause, policy.timeout);
         let figure = |label, count: u64, note| Figure {
             label,
@@ -185,13 +185,13 @@ impl View {
             description: endpoint.map(description).unwrap_or_default(),
             figures: endpoint.map_or_else(Vec::new, |endpoint| {
                 let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, texts.waiting_note)];
-                // These warnings look ahead. Drops and losses have their own.
-                if matches!(occasion, Occasion::Delayed | Occasion::Filling) {
+                if occasion.looks_ahead() {
                     return figures;
                 }
                 // Lost events were dropped too, so a zero beside them would be false.
                 if endpoint.dropped.events > 0 || lost.events == 0 {
-                    let note = if is_disabled { texts.dropped_kept_note } else { texts.dropped_note };
+                    let note =
+                        if step == Some(NextStep::Resend) { texts.dropped_note } else { texts.dropped_kept_note };
                     figures.push(figure(texts.dropped, endpoint.dropped.events, note));
                 }
                 if lost.events > 0 {
@@ -206,8 +206,11 @@ impl View {
                 }
                 figures
             }),
-            advice: fill(&advice.unwrap_or_default()),
-            explanation,
+            advice: fill(&sentences.join(" ")),
+            what_happened: sibling.or(explanation.as_ref().map(|explanation| explanation.what.clone())),
+            likely_cause: explanation.map(|explanation| explanation.cause),
+            stake: endpoint.and_then(|endpoint| stake(locale, occasion, endpoint, lost, policy)),
+            background: background(texts, occasion, facts, policy).map(fill),
             link: page.as_ref().map(|page| format!("{page}{below}")),
             button,
             path: endpoint
@@ -266,63 +269,54 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
         Occasion::Gone if is_chat => vec![texts.channel_gone],
         Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
-        Occasion::Expiring | Occasion::Behind | Occasion::Filling => {
-            vec![(texts.opening)(occasion), (texts.after_deletion)(facts.archived_for(policy).is_some())]
-        }
         Occasion::Delayed if catching_up::delay(facts).is_some() => vec![(texts.opening)(occasion), texts.late],
         _ => vec![(texts.opening)(occasion)],
     };
     if facts.is_our_outage {
         paragraphs.push(texts.our_outage);
     }
+    match facts.endpoint.as_ref().map(|endpoint| endpoint.disabled.is_some()) {
+        Some(false) if occasion.is_disabling() => paragraphs.push(texts.enabled_again),
+        Some(true) if occasion == Occasion::Recovered => paragraphs.push(texts.disabled_again),
+        _ => {}
+    }
     paragraphs
 }
 
-/// The sentences that say what to do, for the state that the endpoint is in when the e-mail is written.
-fn advice<'a>(
-    all_texts: &Texts,
-    occasion: Occasion,
-    facts: &Facts,
-    endpoint: &Endpoint,
-    explanation: Option<&'a Explanation>,
-    lost: Lost,
-) -> Vec<&'a str> {
-    let texts = &all_texts.mail;
-    let (is_disabled, has_dropped) = (endpoint.disabled.is_some(), endpoint.dropped.events > 0);
-    let action = explanation.map(|explanation| explanation.action.as_str());
-    let repair = Some(action.unwrap_or(texts.answer_in_time));
-    let resend = has_dropped.then_some(texts.resend_dropped);
-    let has_lost =
-        lost.events > 0 && !matches!(occasion, Occasion::Delayed | Occasion::Filling) || occasion == Occasion::Evicted;
-    let way_back = has_lost.then_some(if lost.is_archived { texts.resend_lost } else { texts.fetch_gone });
-    let caveat = (has_lost && lost.is_archive_incomplete).then_some(texts.history_incomplete);
-    let rest = if has_dropped || has_lost { resend } else { Some(texts.nothing_to_do) };
-    let with_dropped = has_dropped.then_some(texts.with_dropped);
-    let steps = Some(texts.test_and_enable);
-    let meanwhile = Some(if endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.until_enabled });
-    let sentences = match occasion {
-        Occasion::Certificate => vec![Some(texts.replace_certificate)],
-        Occasion::Recovered if is_disabled => vec![Some(texts.disabled_again)],
-        Occasion::Recovered => vec![rest],
-        Occasion::QuotaWarning if is_disabled => vec![repair, steps, with_dropped],
-        Occasion::QuotaWarning => vec![repair, resend],
-        Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, steps, with_dropped, meanwhile],
-        Occasion::Dropping | Occasion::Expiring if action.is_some() => vec![action, resend],
-        Occasion::Dropping | Occasion::Expiring => vec![rest],
-        Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted if is_disabled => {
-            vec![action, steps, meanwhile]
+/// What follows the opening, but is not needed to decide.
+fn background(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> Option<&'static str> {
+    match occasion {
+        Occasion::Exhausted => Some(texts.event_is_held),
+        Occasion::QuotaWarning => Some(texts.while_disabled),
+        Occasion::Dropping => Some(texts.why_dropped),
+        Occasion::Expiring | Occasion::Behind | Occasion::Filling => {
+            Some((texts.after_deletion)(facts.archived_for(policy).is_some()))
         }
-        Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted => {
-            let otherwise = (!has_lost).then_some(texts.nothing_to_do);
-            vec![action.or(catching_up::advice(all_texts, facts)).or(otherwise)]
-        }
-        _ if !is_disabled => vec![Some(texts.enabled_again), rest],
-        Occasion::Manual => vec![Some(texts.enable_if_unintended), with_dropped],
-        Occasion::Quota | Occasion::Exhausted | Occasion::Gone => {
-            vec![repair, steps, with_dropped, meanwhile, (occasion == Occasion::Exhausted).then_some(texts.or_skip)]
-        }
-    };
-    sentences.into_iter().flatten().chain(way_back).chain(caveat).collect()
+        _ => None,
+    }
+}
+
+/// The events that the receiver lacks, and the time at which the first of them reaches a limit of age.
+fn stake(locale: Locale, occasion: Occasion, endpoint: &Endpoint, lost: Lost, policy: &Policy) -> Option<String> {
+    if occasion == Occasion::Certificate {
+        return None;
+    }
+    let texts = &Texts::of(locale).mail;
+    let mut events = endpoint.backlog_events;
+    let mut deadlines = Vec::from_iter(endpoint.oldest_ms.map(|at_ms| at_ms + millis(policy.limits.backlog_age)));
+    if !occasion.looks_ahead() && endpoint.dropped.missed() > 0 {
+        events += endpoint.dropped.missed();
+        deadlines.extend(endpoint.dropped.expires_ms);
+    }
+    let mut sentences = Vec::new();
+    if let Some(deadline_ms) = deadlines.into_iter().min() {
+        sentences.push((texts.at_stake)(&locale.events(events), &locale.date_and_time(deadline_ms)));
+    }
+    if !occasion.looks_ahead() && lost.events > 0 {
+        let label = if lost.is_archived { texts.lost } else { texts.gone };
+        sentences.push(format!("{label}: {}.", locale.events(lost.events)));
+    }
+    (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
 fn short(text: &str) -> String {

@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use recadero_core::failures::{FailureCause, count_causes, recent_failures};
+use recadero_core::failures::{FailureCause, Findings, count_causes, recent_failures};
 use recadero_core::ids::EndpointId;
 use recadero_core::reporting::notice::Notice;
 use recadero_core::reporting::remedies::Speed;
@@ -47,7 +47,9 @@ pub struct Facts {
     pub others: Vec<(Endpoint, u32)>,
     /// For a notice about a large backlog: whether an outage on the platform's side has kept the events waiting.
     pub is_our_outage: bool,
-    /// For a notice about a backlog: what limits the endpoint.
+    /// What the advice is based on.
+    pub findings: Findings,
+    /// What limits the endpoint, if it has a backlog or the notice is about one.
     pub speed: Option<Speed>,
 }
 
@@ -136,15 +138,18 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
         (Some(endpoint), Occasion::Filling | Occasion::Evicted) => is_our_outage(store, notice, endpoint).await,
         _ => false,
     };
-    let speed = match (&endpoint, occasion) {
-        (Some(endpoint), Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted) => {
-            // The warning must go out even if the log cannot be read.
-            recadero_history::read_speed(store, workspace, endpoint).await.ok()
+    let mut findings = Findings::default();
+    let mut speed = None;
+    if let Some(endpoint) = &endpoint {
+        // A warning must go out even if the log cannot be read. The endpoint itself has its last attempt.
+        findings = Findings::read(store, policy, workspace, endpoint).await.unwrap_or_default();
+        if occasion.is_about_backlog() || (endpoint.backlog_events > 0 && endpoint.disabled.is_none()) {
+            speed = recadero_history::read_speed(store, workspace, endpoint).await.ok();
         }
-        _ => None,
-    };
+    }
     Ok(Facts {
         is_our_outage,
+        findings,
         speed,
         platform: platform.to_owned(),
         workspace: store.workspace(workspace).await?,

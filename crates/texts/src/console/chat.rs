@@ -4,6 +4,7 @@ texts! {
     Chat {
         format { en: "Format", es: "Formato" }
         automatic { en: "Automatic", es: "Automático" }
+        choose { en: "Choose…", es: "Elige…" }
         url_hint {
             en: "Each event appears as a short message in this channel. There is a preview below.",
             es: "Cada evento aparece como un mensaje breve en este canal. Abajo tienes una vista previa.",
@@ -22,11 +23,10 @@ texts! {
             es: format!("Enviar mensajes legibles a {service}"),
         }
         offer_short { en: "Send readable messages", es: "Enviar mensajes legibles" }
-        refuses_json {
-            en: "This URL belongs to a chat service, which expects messages instead of raw event data.",
-            es: "Esta URL es de un servicio de chat, que espera mensajes en lugar de los datos del evento.",
+        unsupported {
+            en: "Google Chat is not supported: it refuses every format that we can send.",
+            es: "Google Chat no es compatible: rechaza todos los formatos que podemos enviar.",
         }
-        change_format { en: "Change the format of this webhook.", es: "Cambia el formato de este webhook." }
         change_url { en: "Paste a new URL", es: "Pegar una URL nueva" }
         post_test { en: "Post a test message", es: "Publicar un mensaje de prueba" }
         test_hint {
@@ -38,10 +38,10 @@ texts! {
             en: "A chat message is built from its event when it is sent. Its text and signatures are not stored.",
             es: "El mensaje de chat se crea a partir del evento al enviarlo. Su texto y sus firmas no se guardan.",
         }
-        gone { en: "Channel not found", es: "Canal no encontrado" }
+        gone { en: "Channel not available", es: "Canal no disponible" }
         disabled {
-            en: "We disabled this webhook because its channel was not found",
-            es: "Deshabilitamos este webhook porque no se encontró su canal",
+            en: "We disabled this webhook because its channel is not available",
+            es: "Deshabilitamos este webhook porque su canal no está disponible",
         }
     }
 }

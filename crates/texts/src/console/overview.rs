@@ -14,6 +14,9 @@ texts! {
             en: "Events appear here as soon as something happens in this workspace.",
             es: "Los eventos aparecerán aquí en cuanto ocurra algo en este espacio de trabajo.",
         }
+        quiet { en: "No recent events", es: "Sin eventos recientes" }
+        test_passed { en: "Your server answers again", es: "Tu servidor vuelve a responder" }
+        test_failed { en: "The last test failed", es: "La última prueba ha fallado" }
         send_test { en: "Send a test", es: "Enviar una prueba" }
         healthy { en: "Events are being delivered", es: "Los eventos se entregan con normalidad" }
         catching_up(waiting: u64) {
@@ -102,6 +105,12 @@ texts! {
             en: "New events wait until you enable it.",
             es: "Los eventos nuevos esperan hasta que lo habilites.",
         }
+        /// The limits of a backlog's age and of its events.
+        waiting_limit(age: &str, events: u64) {
+            en: format!("Each waits for up to {age}. After that, or beyond {events} events, the oldest can be dropped."),
+            es: format!("Cada uno espera hasta {age}. Después, o a partir de {events} eventos, podemos descartar los más \
+                         antiguos."),
+        }
         unverified { en: "Your endpoint has not confirmed its URL yet", es: "Tu endpoint aún no ha confirmado su URL" }
         unverified_next {
             en: "To confirm it, your receiver must return the challenge in the event endpoint.verification. The \
@@ -129,6 +138,68 @@ texts! {
 
     /// The steps from a failing webhook to a working one.
     Repair {
+        title { en: "Repair the webhook", es: "Reparar el webhook" }
+        go_on { en: "Continue the repair", es: "Continuar la reparación" }
+        change_url { en: "Change URL", es: "Cambiar URL" }
+        set_rate { en: "Set a maximum rate", es: "Fijar un ritmo máximo" }
+        passed { en: "The test has passed, so this seems to be solved.", es: "La prueba ha funcionado, así que parece resuelto." }
+        changed {
+            en: "The settings have changed since the last failure. Test whether that has helped.",
+            es: "Los ajustes han cambiado desde el último fallo. Haz una prueba para ver si ha servido.",
+        }
+        expired {
+            en: "The log no longer has the failed attempts. Test whether your server works.",
+            es: "El registro ya no conserva los intentos fallidos. Haz una prueba para ver si tu servidor funciona.",
+        }
+        /// Another webhook, its failures, and those of this one.
+        sibling(name: &str, failures: u32, own: u32) {
+            en: format!("{name} had {failures} of the failures, and this webhook only {own}. They share one error quota."),
+            es: format!("{name} tuvo {failures} de los fallos y este webhook solo {own}. Comparten la cuota de errores."),
+        }
+        sibling_next {
+            en: "This webhook may well work. Repair or disable the other one too, or this can happen again.",
+            es: "Es posible que este webhook funcione bien. Repara o deshabilita también el otro para que no se repita.",
+        }
+        open(name: &str) { en: format!("Open {name}"), es: format!("Abrir {name}") }
+        allow_addresses {
+            en: "The firewall can also let our addresses through:",
+            es: "El firewall también puede permitir nuestras direcciones:",
+        }
+        check_events {
+            en: "First check that the latest events have arrived in your application.",
+            es: "Primero comprueba que los últimos eventos hayan llegado a tu aplicación.",
+        }
+        check_test {
+            en: "First check that the test event has arrived.",
+            es: "Primero comprueba que haya llegado el evento de prueba.",
+        }
+        check_first {
+            en: "If not, do not select this button: events would be lost without a warning.",
+            es: "Si no, no selecciones este botón: perderías eventos sin ningún aviso.",
+        }
+        probably_has(status: u16) {
+            en: format!("Your server probably already has the events to which it answered {status}, and may store them again."),
+            es: format!("Es probable que tu servidor ya tenga los eventos a los que respondió {status} y puede guardarlos \
+                         otra vez."),
+        }
+        not_repaired {
+            en: "The last request to this webhook failed. Until a test passes, these events may fail too, and be dropped.",
+            es: "La última solicitud a este webhook falló. Hasta que una prueba funcione, estos eventos también podrían \
+                 fallar y descartarse.",
+        }
+        resend_hint {
+            en: "After a passed test. They arrive after newer events.",
+            es: "Cuando la prueba funcione. Llegan después de los eventos más recientes.",
+        }
+        others_disabled(webhooks: usize) {
+            match webhooks {
+                1 => { en: "Another webhook is still disabled:", es: "Otro webhook sigue deshabilitado:" }
+                _ => {
+                    en: format!("{webhooks} other webhooks are still disabled:"),
+                    es: format!("Otros {webhooks} webhooks siguen deshabilitados:"),
+                }
+            }
+        }
         what_went_wrong { en: "What went wrong", es: "Qué ha fallado" }
         what_happened { en: "What happened", es: "Qué ha pasado" }
         test_hint { en: "Sends your server a sample with invented data.", es: "Envía a tu servidor un ejemplo ficticio." }

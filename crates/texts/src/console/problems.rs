@@ -254,6 +254,12 @@ texts! {
                     en: "This event has conditions but is not selected. Select it, or clear its conditions.",
                     es: "Este evento tiene condiciones, pero no está seleccionado. Selecciónalo o bórralas.",
                 }
+                ProblemReason::FormatNotChosen => {
+                    en: "This is the URL of a flow. Choose Microsoft Teams if it posts to a channel, or JSON if it works \
+                         with the event's data.",
+                    es: "Esta es la URL de un flujo. Elige Microsoft Teams si publica en un canal, o JSON si trabaja con \
+                         los datos del evento.",
+                }
                 ProblemReason::ChatWithBatches => {
                     en: "A chat channel gets one message per event. Turn batches off.",
                     es: "Un canal de chat recibe un mensaje por evento. Desactiva los lotes.",

@@ -58,6 +58,16 @@ impl Occasion {
         }
     }
 
+    /// Whether it is about a large backlog.
+    pub fn is_about_backlog(self) -> bool {
+        matches!(self, Self::Behind | Self::Delayed | Self::Filling | Self::Evicted)
+    }
+
+    /// Whether it only warns of what may come. Drops and losses have their own e-mails.
+    pub fn looks_ahead(self) -> bool {
+        matches!(self, Self::Delayed | Self::Filling)
+    }
+
     /// Whether the endpoint was disabled.
     pub fn is_disabling(self) -> bool {
         matches!(self, Self::Quota | Self::Exhausted | Self::Gone | Self::Manual)

@@ -31,12 +31,12 @@ async fn the_owner_of_an_enabled_endpoint_is_told_of_dropped_events_and_before_t
     let (text, html) = e_mail(&server, "Webhook missing events: 127.0.0.1 (Acme)").await;
     let shown = service.get_endpoint(&endpoint).await;
     let expires = shown["dropped"]["expires_at"].as_str().unwrap();
-    let dropped = format!("Dropped: 1 event. You can resend all until {} at {} UTC", &expires[..10], &expires[11..16]);
-    let link = format!("{PUBLIC_URL}/console/workspaces/acme/endpoints/{}/dropped", endpoint.id);
+    let dropped = format!("Dropped: 1 event. All are kept until {} at {} UTC", &expires[..10], &expires[11..16]);
+    let link = format!("{PUBLIC_URL}/console/workspaces/acme/endpoints/{}", endpoint.id);
     let explained = shown["last_attempt"]["explanation"]["what"].as_str().unwrap();
     assert_eq!(explained, "Your server answered 204, but only 200 counts as delivered.");
     let path = "In Chatly, you find it under Settings → Integrations → Webhooks.";
-    assert_has(&text, &[&dropped, &link, explained, path, "or make your server answer 200."]);
+    assert_has(&text, &[&dropped, &link, explained, path, "Check that the event has arrived."]);
     assert_has(&html, &[">1 event<", &format!("href=\"{link}\""), explained, path]);
     let (text, _) = e_mail(&server, "Dropped events expire soon: 127.0.0.1 (Acme)").await;
     assert_has(&text, &["we will soon delete", &dropped, &link, explained]);

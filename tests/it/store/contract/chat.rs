@@ -1,5 +1,7 @@
 //! The rules of the chat services: their rates, and what 429 and 404 mean.
 
+use std::sync::Arc;
+
 use recadero::store::lease::Claim;
 use recadero::store::records::{Config, PutResult, Workspace};
 use recadero_core::failures::recent_failures;
@@ -8,7 +10,7 @@ use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
 
-use super::failures::health::{fail_with, fixture_with_lanes, nth};
+use super::failures::health::{fail_with, failure, fixture_with_lanes, nth};
 use crate::fixtures::workspace_on;
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, StoreFixture, ep, ws};
@@ -17,6 +19,7 @@ promises! {
     a_channel_without_its_own_rate_has_the_lower_one_of_service_and_workspace,
     a_busy_channel_pauses_without_using_the_quota_and_a_deleted_one_is_disabled,
     a_channel_that_stays_busy_loses_no_event_and_is_not_blamed_for_the_quota,
+    a_channel_whose_url_is_revoked_is_disabled_as_gone,
 }
 
 async fn configure(fixture: &StoreFixture, format: BodyFormat, rate: Option<Rate>) {
@@ -72,4 +75,16 @@ async fn a_busy_channel_pauses_without_using_the_quota_and_a_deleted_one_is_disa
     fail_with(&fixture, &fixture.lease(&nth(0)).await, 404).await;
     let endpoint = fixture.endpoint("ep_a").await;
     assert_eq!((endpoint.disabled.unwrap().reason, endpoint.backlog_events), (DisableReason::Gone, 2));
+}
+
+async fn a_channel_whose_url_is_revoked_is_disabled_as_gone(open: &Open) {
+    let fixture = fixture_with_lanes(open, 1).await;
+    configure(&fixture, BodyFormat::Slack, None).await;
+    for (body, expected) in [("invalid_blocks", None), ("invalid_token", Some(DisableReason::Gone))] {
+        fixture.advance(HOUR);
+        let mut commit = failure(&fixture, &fixture.lease(&nth(0)).await, 400);
+        body.clone_into(&mut Arc::make_mut(&mut commit.row).excerpt);
+        fixture.commit(&commit).await;
+        assert_eq!(fixture.endpoint("ep_a").await.disabled.map(|disabled| disabled.reason), expected);
+    }
 }

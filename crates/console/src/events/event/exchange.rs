@@ -11,7 +11,6 @@ use recadero_texts::Explanation;
 use super::batch::BatchDetails;
 use crate::events::attempt_summary::AttemptSummary;
 use crate::layout::page::Page;
-use crate::setup::accept_status::AcceptStatus;
 use crate::texts::{Text, Texts};
 use crate::widgets::body;
 use crate::widgets::json_colours::Coloured;
@@ -39,7 +38,6 @@ pub struct AttemptDetails {
     pub url: String,
     /// Why it failed. The response then comes before the request.
     pub explanation: Option<Explanation>,
-    pub accept: Option<AcceptStatus>,
     /// What went wrong, in detail.
     pub error: String,
     /// The request's headers, one per line. Empty if the event was skipped.
@@ -112,13 +110,7 @@ impl AttemptDetails {
         Self {
             summary,
             is_open,
-            explanation: Explanation::of_row(
-                page.context.locale,
-                &row,
-                endpoint.config.format,
-                &endpoint.config.policy_under(&service.policy),
-            ),
-            accept: AcceptStatus::offer(service, page, endpoint_path, &endpoint.config, &row),
+            explanation: Explanation::of_failure(page.context.locale, &row, Some(&endpoint.config), &service.policy),
             error: body::format_text(&(texts.remarks)(&row.remarks, &row.detail)).text,
             curl: sent_body.map(|body| curl(&url, &headers, &body)),
             batch,

@@ -49,8 +49,9 @@ impl FormErrors {
 impl FieldError {
     /// Returns `None` if the form has no such field. `field` is its name in the problem.
     fn new(texts: &Texts, types: &EventTypes, field: &str, text: &str) -> Option<Self> {
-        let fields: [(&str, Text); 22] = [
+        let fields: [(&str, Text); 23] = [
             ("url", texts.endpoint_form.url),
+            ("format", texts.chat.format),
             ("events", texts.terms.events),
             ("conditions", texts.conditions.title),
             ("description", texts.endpoint_form.description),

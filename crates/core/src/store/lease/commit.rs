@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::{Follower, Lease, Pool, ReadAhead, Token};
 use crate::attempts::attempt::{FailureReason, Outcome};
 use crate::attempts::batch::{BatchVerdict, SentBatch};
+use crate::attempts::health::FailureScope;
 use crate::attempts::health::outage::Evidence;
-use crate::attempts::health::{FailureScope, failure_scope_in};
 use crate::attempts::retry::AfterFailure;
 use crate::ids::LaneId;
 use crate::settings::policy::Policy;
@@ -166,7 +166,7 @@ impl Commit {
     /// What a failure says about the endpoint.
     #[doc(hidden)]
     pub fn scope(&self, policy: &Policy) -> FailureScope {
-        failure_scope_in(self.config.format, self.outcome, self.row.status, policy.gone)
+        self.config.failure_scope(self.outcome, self.row.status, &self.row.excerpt, policy)
     }
 
     /// Whether a chat service has asked for a pause. That uses neither an attempt nor the error quota: while another

@@ -4,6 +4,7 @@ use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
 use recadero_core::attempts::health::Health;
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::credentials::signing::{Secrets, SignedBy};
+use recadero_core::failures::Findings;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::parsing::text::is_invisible;
 use recadero_core::reporting::notice::{DisableReason, NoticeKind};
@@ -75,6 +76,7 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
         platform: "Chatly".to_owned(),
         quota_used: None,
         is_our_outage: false,
+        findings: Findings::default(),
         speed: None,
         workspace: Some(Workspace {
             plan: "advanced".to_owned(),
@@ -103,6 +105,22 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
     }
 }
 
+/// Changes the status of the last attempt.
+fn answer(facts: &mut Facts, status: u16) {
+    let last = facts.last.as_mut().expect("a failure");
+    last.row.status = Some(status);
+    facts.endpoint.as_mut().expect("an endpoint").last_attempt = Some(last.clone());
+}
+
+/// Enables the endpoint, and lets its last attempt succeed.
+fn repair(facts: &mut Facts) {
+    answer(facts, 200);
+    facts.last = None;
+    let endpoint = facts.endpoint.as_mut().expect("an endpoint");
+    endpoint.disabled = None;
+    endpoint.last_attempt.as_mut().expect("an attempt").row.outcome = Outcome::Delivered;
+}
+
 fn email(notice: &Notice, facts: &Facts) -> EmailBody {
     let base = "https://hooks.acme.example/base/".parse().expect("a URL");
     EmailBody::of(notice, facts, &Policy::default(), Some(&base))
@@ -118,16 +136,21 @@ fn a_webhook_disabled_by_the_quota_in_english() {
       https://hooks.example.com/…
       to the CRM
 
-    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
-    Dropped: 7 events. All are kept until 2027-01-18 at 07:58 UTC, when the oldest expires.
-
     What happened: Your server answered 503: the application is not available.
-    Likely cause: It is probably stopped, restarting or overloaded, and a proxy answers in its place.
-    What to do: Check that the application runs, and that the proxy reaches it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
+
+    Not delivered: 19 events, kept until 2027-01-18 at 07:58 UTC if there is room.
+
+    Test and enable the webhook:
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
+    Likely cause: It is probably stopped, restarting or overloaded, and a proxy or tunnel answers in its place.
+    What to do: Check that the application runs, and that the proxy or tunnel reaches it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
+
     In Chatly, go to Settings → Integrations → Webhooks, and select Enable in the Action column.
+
+    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
+    Dropped: 7 events. All are kept until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 503
 
@@ -153,16 +176,21 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
       https://hooks.example.com/…
       to the CRM
 
-    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas, mientras haya espacio.
-    Descartados: 7 eventos. Se conservan todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
-
     Qué pasó: Tu servidor respondió 503: la aplicación no está disponible.
-    Causa probable: Es probable que esté detenida, reiniciándose o sobrecargada, y que un proxy responda en su lugar.
-    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy llegue a ella. Cuando tu servidor esté listo, abre el webhook, selecciona Probar y después Habilitar. Los eventos en espera llegarán en orden. Puedes incluir los eventos descartados que quepan en la cola. El webhook no recibirá eventos hasta que lo habilites.
+
+    Sin entregar: 19 eventos. Plazo, si hay espacio: 2027-01-18 a las 07:58 UTC.
+
+    Probar y habilitar el webhook:
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
+    Causa probable: Es probable que esté detenida, reiniciándose o sobrecargada, y que un proxy o un túnel responda en su lugar.
+    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy o el túnel llegue a ella. Cuando tu servidor esté listo, abre el webhook, selecciona Probar y después Habilitar. Los eventos en espera llegarán en orden. Puedes incluir los eventos descartados que quepan en la cola. El webhook no recibirá eventos hasta que lo habilites.
+
     En Chatly, ve a Ajustes → Integraciones → Webhooks y selecciona Habilitar en la columna Acción.
+
+    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas, mientras haya espacio.
+    Descartados: 7 eventos. Se conservan todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
 
     Último fallo, el 2027-01-15 a las 07:59 UTC: HTTP 503
 
@@ -186,23 +214,30 @@ fn a_warning_lists_other_failing_webhooks() {
     (facts.quota_used, facts.others) = (Some(16), vec![(other, 3)]);
     (facts.causes[0].1, facts.causes[1].1) = (10, 3);
     insta::assert_snapshot!(email(&notice(NoticeKind::Warning, "quota"), &facts).text, @r#"
-    16 delivery attempts to the webhooks of Acme failed within 30 minutes. If there are more than 30, we disable the webhook that failed last. Its events then wait until you enable it again.
+    16 delivery attempts to the webhooks of Acme failed within 30 minutes. If there are more than 30, we disable the webhook that failed last.
 
     This webhook failed most often:
 
       https://hooks.example.com/…
       to the CRM
 
-    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
-    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
-
     What happened: Your server answered 503: the application is not available.
-    Likely cause: It is probably stopped, restarting or overloaded, and a proxy answers in its place.
-    What to do: Check that the application runs, and that the proxy reaches it. Resend the dropped events that you need before they expire.
+
+    Not delivered: 19 events, kept until 2027-01-18 at 07:58 UTC if there is room.
+
+    Repair the webhook:
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
+    Likely cause: It is probably stopped, restarting or overloaded, and a proxy or tunnel answers in its place.
+    What to do: Check that the application runs, and that the proxy or tunnel reaches it. Then open the webhook, and select Test. Once a test passes, that page offers the dropped events.
+
     In Chatly, you find it under Settings → Integrations → Webhooks.
+
+    The events of a disabled webhook wait until you enable it again.
+
+    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
+    Dropped: 7 events. All are kept until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 503
 
@@ -271,7 +306,7 @@ fn a_webhook_that_was_disabled_manually_and_then_deleted() {
 #[test]
 fn a_webhook_that_the_receiver_calls_gone() {
     let mut facts = facts("en", "Acme", "This Zap was deleted");
-    facts.last.as_mut().expect("a failure").row.status = Some(410);
+    answer(&mut facts, 410);
     facts.causes = vec![(FailureCause { reason: FailureReason::Status, status: Some(410) }, 1)];
     let email = email(&notice(NoticeKind::Disabled, "gone"), &facts);
     assert_eq!(email.subject, "Webhook disabled: to the CRM (Acme)");
@@ -281,16 +316,21 @@ fn a_webhook_that_the_receiver_calls_gone() {
       https://hooks.example.com/…
       to the CRM
 
-    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
-    Dropped: 7 events. All are kept until 2027-01-18 at 07:58 UTC, when the oldest expires.
-
     What happened: Your server answered 410: this URL is gone for good.
-    Likely cause: The automation behind it was probably deleted or turned off.
-    What to do: Give the webhook a new URL, or delete it if you do not need it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
+
+    Not delivered: 19 events, kept until 2027-01-18 at 07:58 UTC if there is room.
+
+    Repair the webhook:
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    In Chatly, go to Settings → Integrations → Webhooks, and select Enable in the Action column.
+    Likely cause: The automation behind it was probably deleted or turned off.
+    What to do: Give the webhook a new URL, or delete it if you do not need it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
+
+    In Chatly, you find it under Settings → Integrations → Webhooks.
+
+    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
+    Dropped: 7 events. All are kept until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 410
 
@@ -308,8 +348,8 @@ fn a_webhook_that_the_receiver_calls_gone() {
 #[test]
 fn a_webhook_that_has_recovered() {
     let mut facts = facts("es", "Acme", "");
-    facts.endpoint.as_mut().expect("an endpoint").disabled = None;
-    (facts.causes, facts.last) = (Vec::new(), None);
+    repair(&mut facts);
+    facts.causes.clear();
     let email = email(&notice(NoticeKind::Enabled, "recovered"), &facts);
     assert_eq!(email.subject, "Webhook habilitado de nuevo: to the CRM (Acme)");
     insta::assert_snapshot!(email.text, @r#"
@@ -318,14 +358,18 @@ fn a_webhook_that_has_recovered() {
       https://hooks.example.com/…
       to the CRM
 
-    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas, mientras haya espacio.
-    Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
+    Sin entregar: 19 eventos. Plazo, si hay espacio: 2027-01-18 a las 07:58 UTC.
 
-    Qué hacer: Reenvía los eventos descartados que necesites antes de que caduquen.
+    Reenviar los eventos que faltan:
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
+    Qué hacer: Reenvía los eventos descartados que necesites antes de que caduquen.
+
     En Chatly, lo encuentras en Ajustes → Integraciones → Webhooks.
+
+    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas, mientras haya espacio.
+    Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
 
     --
     Chatly · espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
@@ -339,7 +383,7 @@ fn a_refused_signature_is_explained_and_so_is_an_automatic_retry() {
         ("es", "Cómo verificar las firmas", "la próxima vez el 2027-01-15 a las 08:05 UTC"),
     ] {
         let mut facts = facts(locale, "Acme", "");
-        facts.last.as_mut().expect("a failure").row.status = Some(401);
+        answer(&mut facts, 401);
         facts.endpoint.as_mut().expect("an endpoint").next_probe_ms = Some(1_800_000_300_000);
         let disabled = email(&notice(NoticeKind::Disabled, "quota"), &facts);
         let page = "https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a/signatures";
@@ -351,14 +395,15 @@ fn a_refused_signature_is_explained_and_so_is_an_automatic_retry() {
         );
         assert!(disabled.text.contains(retried) && disabled.html.contains(retried), "{}", disabled.text);
         let warning = email(&notice(NoticeKind::Warning, "quota"), &facts);
-        assert!(warning.text.contains(page) && !warning.text.contains(retried), "{}", warning.text);
+        assert!(warning.text.contains(page) && warning.text.contains(retried), "{}", warning.text);
     }
 }
 
 #[test]
 fn a_webhook_that_is_enabled_again_needs_no_action() {
     let mut facts = facts("en", "Acme", "");
-    facts.endpoint.as_mut().expect("an endpoint").disabled = None;
+    repair(&mut facts);
+    facts.endpoint.as_mut().expect("an endpoint").dropped = DroppedSummary::default();
     let email = email(&notice(NoticeKind::Disabled, "quota"), &facts);
     assert!(email.text.contains("has been enabled again") && email.html.contains("Open the webhook"), "{email:?}");
 }
@@ -398,6 +443,7 @@ fn without_a_public_url_an_e_mail_has_no_link() {
 fn the_configured_quota_and_timeout_are_shown() {
     let mut facts = facts("en", "Acme", "");
     facts.last = None;
+    facts.endpoint.as_mut().expect("an endpoint").last_attempt = None;
     let mut policy = Policy { timeout: Duration::from_millis(2500), ..Policy::default() };
     (policy.quota.limit, policy.quota.window, policy.quota.scope) =
         (4, Duration::from_secs(3600), QuotaScope::Endpoint);
@@ -468,9 +514,8 @@ fn an_owner_learns_how_to_catch_up_before_and_after_an_eviction() {
         ("es", &evicted, ["empezamos a eliminar los más antiguos", "en espera. Comprueba si a tu sistema"]),
     ] {
         let mut facts = facts(locale, "Acme", "");
-        facts.last = None;
+        repair(&mut facts);
         facts.speed = Some(PACED);
-        facts.endpoint.as_mut().expect("an endpoint").disabled = None;
         let text = email(notice, &facts).text;
         assert!(expected.iter().all(|words| text.contains(words)), "{text}");
     }
@@ -538,10 +583,47 @@ fn a_warning_about_a_disabled_webhook_tells_the_steps_and_recommends_no_resend()
 fn the_owner_is_not_asked_for_a_faster_server_while_we_send_slowly() {
     let filling = Notice { id: "filling-ep_a-1".to_owned(), ..notice(NoticeKind::Warning, "behind") };
     let mut facts = facts("en", "Acme", "");
-    facts.last = None;
-    let endpoint = facts.endpoint.as_mut().expect("an endpoint");
-    endpoint.disabled = None;
+    repair(&mut facts);
     facts.speed = Some(Speed { obstacle: Some(Obstacle::Held), ..PACED });
     let text = email(&filling, &facts).text;
     assert!(text.contains("We send slowly at first") && !text.contains("faster"), "{text}");
+}
+
+#[test]
+fn the_first_e_mail_of_an_outage_leads_to_the_repair_and_recommends_no_resend() {
+    let mut facts = facts("en", "Acme", "");
+    facts.endpoint.as_mut().expect("an endpoint").disabled = None;
+    let email = email(&notice(NoticeKind::Warning, "dropped"), &facts);
+    assert!(email.link.expect("a link").ends_with("/ep_a") && email.html.contains(">Repair the webhook</a>"));
+    assert!(!email.text.contains("Resend") && !email.text.contains("can resend"), "{}", email.text);
+}
+
+#[test]
+fn a_summary_of_80_words_comes_before_the_details() {
+    let mut notices = Vec::from(["quota", "exhausted", "gone", "manual"].map(|it| notice(NoticeKind::Disabled, it)));
+    notices.extend(["quota", "certificate", "dropped", "expiring", "behind"].map(|it| notice(NoticeKind::Warning, it)));
+    notices.push(notice(NoticeKind::Enabled, "recovered"));
+    for prefix in ["filling-", "evicted-", "delayed-"] {
+        notices.push(Notice { id: prefix.to_owned(), ..notice(NoticeKind::Warning, "dropped") });
+    }
+    let mut too_long = Vec::new();
+    for locale in ["en", "es"] {
+        for notice in &notices {
+            let mut facts = facts(locale, "Acme", "");
+            if notice.kind == NoticeKind::Enabled {
+                repair(&mut facts);
+            } else if notice.kind == NoticeKind::Warning {
+                facts.endpoint.as_mut().expect("an endpoint").disabled = None;
+                facts.quota_used = Some(16);
+            }
+            let email = email(notice, &facts);
+            let (summary, _) = email.text.split_once(&email.link.expect("a link")).expect("the link is in the text");
+            let has_stake = notice.reason == "certificate" || summary.contains("2027-01-18");
+            assert!(summary.contains("to the CRM") && has_stake, "{summary}");
+            if summary.split_whitespace().count() > 80 {
+                too_long.push(summary.to_owned());
+            }
+        }
+    }
+    assert!(too_long.is_empty(), "{too_long:#?}");
 }

@@ -70,7 +70,7 @@ async fn publish_to_lanes(fixture: &StoreFixture, lanes: u16) {
 }
 
 /// The commit of an attempt that failed with this status.
-fn failure(fixture: &StoreFixture, lease: &Lease, status: u16) -> Commit {
+pub fn failure(fixture: &StoreFixture, lease: &Lease, status: u16) -> Commit {
     let commit = fixture.commit_of(lease, failed());
     let row = AttemptRow { status: Some(status), ..(*commit.row).clone() };
     Commit { row: row.into(), ..commit }

@@ -1,0 +1,43 @@
+//! What is wrong with an endpoint and what to do next, for the console.
+
+use recadero_core::advice::next_step::Sending;
+use recadero_core::failures::{Advice, Findings};
+use recadero_core::ids::WorkspaceId;
+use recadero_core::store::records::{Attempt, Endpoint};
+
+use crate::{Service, UrlAccess};
+
+impl Service {
+    /// The advice for an endpoint that was just read. If its log cannot be read, the advice rests on its last attempt, so that
+    /// the endpoint can still be edited and enabled.
+    #[doc(hidden)]
+    pub async fn advice(&self, access: UrlAccess, workspace: &WorkspaceId, endpoint: &Endpoint) -> Advice {
+        self.advice_after(access, workspace, endpoint, None).await
+    }
+
+    /// The same after a test event, which the log may lack.
+    #[doc(hidden)]
+    pub async fn advice_after(
+        &self,
+        access: UrlAccess,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+        test: Option<&Attempt>,
+    ) -> Advice {
+        let mut findings = Findings::read(&*self.store, &self.policy, workspace, endpoint).await.unwrap_or_default();
+        if let Some(test) = test {
+            findings.recent.insert(0, Attempt { number: u64::MAX, ..test.clone() });
+        }
+        for (sibling, _) in findings.shares.iter_mut().flat_map(|shares| &mut shares.siblings) {
+            access.mask(std::slice::from_mut(sibling));
+        }
+        let mut advice = Advice::of(endpoint, findings, &self.policy);
+        let forecast = self.forecast(workspace, endpoint).await.unwrap_or_default();
+        let lag = self.lag(workspace, endpoint, forecast).await;
+        advice.state.is_behind = lag.is_some_and(|lag| lag.is_lasting && !lag.remedies.is_empty());
+        if self.is_postponed(endpoint) {
+            advice.state.sending = Sending::OnHold;
+        }
+        advice
+    }
+}

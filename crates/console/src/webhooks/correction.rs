@@ -1,0 +1,44 @@
+//! The button of a next step that changes a webhook's settings, or the addresses that its firewall has to let through.
+
+use askama::Template;
+use askama::filters::HtmlSafe;
+use recadero_core::advice::cause::Cause;
+use recadero_core::advice::next_step::NextStep;
+use recadero_core::failures::Advice;
+use recadero_core::store::records::Endpoint;
+
+use crate::layout::page::Page;
+use crate::texts::Text;
+
+/// A part of a page. It is empty if the advice has neither.
+#[derive(Template)]
+#[template(path = "console/webhooks/correction.html")]
+pub struct Correction {
+    page: Page,
+    /// The path of the endpoint's page.
+    path: String,
+    /// `None` for a user who may only read.
+    step: Option<NextStep>,
+    /// The question whether the event has arrived, which comes before its status is accepted.
+    check: Text,
+    is_chat: bool,
+    names_addresses: bool,
+}
+
+/// The template escapes its values.
+impl HtmlSafe for Correction {}
+
+impl Correction {
+    pub fn new(page: &Page, path: &str, endpoint: &Endpoint, advice: &Advice) -> Self {
+        let texts = &page.texts.repair;
+        let has_addresses = !page.context.options.egress_addresses.is_empty();
+        Self {
+            page: page.clone(),
+            path: path.to_owned(),
+            step: if page.may_write() { advice.next_step() } else { None },
+            check: if advice.state.is_tested { texts.check_test } else { texts.check_events },
+            is_chat: endpoint.config.format.is_chat(),
+            names_addresses: has_addresses && advice.cause().is_some_and(Cause::is_filter),
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! What an endpoint's records mean for its [advice](crate::advice), and the two kinds of answer whose cause changes what
+//! delivery does.
+
+use super::{Attempt, AttemptRow, Config, Endpoint};
+use crate::advice::cause::{Cause, Exchange, Sent};
+use crate::advice::known_answers;
+use crate::advice::next_step::Sending;
+use crate::attempts::attempt::{FailureReason, FinishedAttempt, Outcome, SuccessRule};
+use crate::attempts::health::{FailureScope, failure_scope_in};
+use crate::reporting::notice::DisableReason;
+use crate::settings::policy::Policy;
+
+#[doc(hidden)]
+impl AttemptRow {
+    /// What the row says about its request and answer. It has neither the URL nor the format.
+    pub fn exchange(&self) -> Exchange<'_> {
+        let sent = match self.batch {
+            None => Sent::Event,
+            Some(_) if self.is_split() => Sent::SplitBatch,
+            Some(_) => Sent::Batch,
+        };
+        Exchange {
+            sent,
+            headers: &self.response_headers,
+            body: &self.excerpt,
+            remark: self.remarks.first(),
+            ..Exchange::new(self.outcome, self.status)
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Endpoint {
+    /// Whether it sends events, and why not.
+    pub fn sending(&self) -> Sending {
+        match self.disabled.map(|disabled| disabled.reason) {
+            _ if self.paused => Sending::OnHold,
+            None => Sending::Enabled,
+            Some(DisableReason::Manual) => Sending::DisabledManually,
+            Some(DisableReason::Unverified) => Sending::Unverified,
+            Some(DisableReason::Quota | DisableReason::Gone | DisableReason::Exhausted) => Sending::DisabledByFailures,
+        }
+    }
+
+    /// Whether 429s have brought it down to the lowest pace, or have disabled it.
+    pub fn needs_rate(&self) -> bool {
+        let is_429 = self.last_attempt.as_ref().is_some_and(|last| last.row.status == Some(429));
+        if !is_429 || self.config.format.is_chat() {
+            return false;
+        }
+        let is_failing = !self.paused && self.health.probe.is_some();
+        match self.disabled {
+            Some(disabled) => disabled.reason == DisableReason::Quota,
+            None => is_failing && self.health.pace.found().is_some_and(|found| found.pace == 1),
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Config {
+    /// The cause of a row of the endpoint's log. `None` for a skipped event.
+    pub fn cause_of(&self, row: &AttemptRow, policy: &Policy) -> Option<Cause> {
+        let url = self.url_in(row.config_version).unwrap_or_default();
+        Cause::of(&Exchange { url, format: self.format, ..row.exchange() }, self.success_under(policy))
+    }
+
+    /// Whether an attempt is known to have had the current URL. Versions tell that even if the URLs are masked.
+    pub fn had_current_url(&self, attempt: &Attempt) -> bool {
+        let Some(previous) = self.past_urls.first() else { return true };
+        if attempt.row.is_summary() {
+            return attempt.at_ms >= self.updated_ms;
+        }
+        attempt.row.config_version > previous.until_version
+    }
+
+    /// Whether an attempt counts as delivered. A Google script redirects both when it has run and when it is private, so an
+    /// owner who accepts the first would otherwise lose events to the second.
+    pub fn outcome_of(&self, attempted: &FinishedAttempt, success: SuccessRule) -> Outcome {
+        let outcome = attempted.result.outcome(success);
+        let status = attempted.status();
+        if outcome != Outcome::Delivered || !matches!(status, Some(300..=399)) {
+            return outcome;
+        }
+        let exchange =
+            Exchange { url: &self.url, headers: &attempted.response_headers, ..Exchange::new(outcome, status) };
+        match known_answers::look_up(&exchange) {
+            Cause::PrivateScript => Outcome::Failed(FailureReason::Status),
+            _ => outcome,
+        }
+    }
+
+    /// What a failure says about the endpoint. A closed channel counts as 410, so that it does not use up the error quota.
+    /// It does not at an endpoint that recovers automatically, because a 410 would end that.
+    pub fn failure_scope(&self, outcome: Outcome, status: Option<u16>, body: &str, policy: &Policy) -> FailureScope {
+        let recovers = self.recover && !policy.recovery.is_empty();
+        let exchange = Exchange { format: self.format, body, ..Exchange::new(outcome, status) };
+        let is_refused_message = self.format.is_chat() && outcome == Outcome::Failed(FailureReason::Status);
+        let is_closed = is_refused_message && !recovers && known_answers::look_up(&exchange).closes_channel();
+        failure_scope_in(self.format, outcome, if is_closed { Some(410) } else { status }, policy.gone)
+    }
+}
