@@ -12,6 +12,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod advice;
 mod buttons;
 mod checks;
 mod long_replay;

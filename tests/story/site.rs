@@ -18,6 +18,7 @@ use recadero::notify::mail::EmailWriter;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::Store;
 use recadero::store::memory::MemoryStore;
+use recadero::webhook::Sender;
 use recadero::{app, public_port};
 use serde_json::Value;
 use tokio::task::spawn_blocking;
@@ -55,6 +56,11 @@ impl TimeSource for VirtualTime {
 impl Site {
     /// Starts the service with options of `serve`. An archive is in memory, whatever its URL.
     pub async fn start(options: &[(&str, &str)]) -> Self {
+        Self::start_with(options, None).await
+    }
+
+    /// The same with other receivers than [`Site::receivers`].
+    pub async fn start_with(options: &[(&str, &str)], sender: Option<Arc<dyn Sender>>) -> Self {
         let secrets = [("admin-tokens", TOKEN), ("token-keys", TOKEN)];
         let settings = ServeOptions::from_pairs(secrets).with(options.iter().copied()).check().unwrap();
         let policy = Arc::new(settings.policy.clone());
@@ -62,8 +68,10 @@ impl Site {
         let store: Arc<dyn Store> = Arc::new(MemoryStore::new(settings.policy.clone(), PARTITIONS, clock.clone()));
         let broker = Arc::new(LocalBroker::new(&settings.amqp.topology.exchange));
         let receivers = Arc::new(Receivers { store: store.clone(), by_endpoint: Mutex::default() });
+        let sender = sender.unwrap_or_else(|| receivers.clone());
+        let public_url = settings.public_url.clone();
         let writer =
-            EmailWriter { store: store.clone(), policy: policy.clone(), public_url: None, platform: "Shop".to_owned() };
+            EmailWriter { store: store.clone(), policy: policy.clone(), public_url, platform: "Shop".to_owned() };
         let mailbox = Arc::new(Mailbox { writer, mails: Mutex::default() });
         let archive = policy.archive.map(|rules| {
             let archive = Archive::new(Parts {
@@ -81,7 +89,7 @@ impl Site {
         });
         let api = Api {
             store: store.clone(),
-            sender: receivers.clone(),
+            sender: sender.clone(),
             publisher: broker.clone(),
             rejected_messages: broker.clone(),
             exchange: settings.amqp.topology.exchange,
@@ -104,7 +112,7 @@ impl Site {
             publisher: broker,
             mail: Some(mailbox.clone()),
             notice_urls: Vec::new(),
-            sender: receivers.clone(),
+            sender,
             clock: clock.clone(),
             telemetry: Telemetry::default(),
         };

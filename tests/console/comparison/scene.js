@@ -20,10 +20,10 @@ function sample(type, id) {
     return { ...event, event_id: id };
 }
 
-/** Adds a webhook in each state, with delivered, dropped and waiting events. Returns their ids by their states. */
+/** Adds a webhook in each state and one for a chat channel, with delivered, dropped and waiting events. Returns their ids by their states. */
 async function addWebhooks(service, working, failing) {
-    const add = async (description, url, events) => {
-        return (await service.api("POST", `${WORKSPACE}/endpoints`, { description, url, events })).id;
+    const add = async (description, url, events, format) => {
+        return (await service.api("POST", `${WORKSPACE}/endpoints`, { description, url, events, format })).id;
     };
     const read = (id, part = "") => service.api("GET", `${WORKSPACE}/endpoints/${id}${part}`);
     const attempted = (id, count) => until(`${count} attempts`, async () => (await read(id, "/attempts")).data.length >= count);
@@ -33,10 +33,12 @@ async function addWebhooks(service, working, failing) {
         working: await add("Our CRM", working.url, ["*"]),
         retrying: await add("Warehouse in Guadalajara", failing.url, ["message.received"]),
         disabled: await add("Accounting", `${failing.url}/accounting`, ["message.received", "contact.created"]),
+        chat: await add("Sales channel", `${working.url}/sales`, ["contact.created"], "slack"),
     };
     for (const id of ["first", "second", "third"]) await service.publish("acme", sample("message.received", id));
     await service.publish("acme", sample("contact.created", "fourth"));
     await attempted(ids.working, 4);
+    await attempted(ids.chat, 1);
     // The second failure drops an event, and the fourth exceeds the quota.
     for (const id of [ids.retrying, ids.disabled]) {
         await attempted(id, 1);

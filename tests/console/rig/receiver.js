@@ -1,4 +1,4 @@
-// An HTTP receiver that records its requests. Tests set the status, the body and the delay of its responses.
+// An HTTP receiver that records its requests. Tests set the status, the headers, the body and the delay of its responses.
 "use strict";
 
 const http = require("node:http");
@@ -19,7 +19,7 @@ class Receiver {
             const status = Buffer.byteLength(body) > receiver.bodyBytesMax ? 413 : receiver.status;
             receiver.requests.push({ headers: request.headers, body, status });
             if (receiver.delayMs) await sleep(receiver.delayMs);
-            response.writeHead(status, { "content-type": "text/plain" }).end(receiver.responseBody);
+            response.writeHead(status, { "content-type": "text/plain", ...receiver.responseHeaders }).end(receiver.responseBody);
         });
         await new Promise((resolve) => receiver.server.listen(0, "127.0.0.1", resolve));
         receiver.url = `http://127.0.0.1:${receiver.server.address().port}/hook`;

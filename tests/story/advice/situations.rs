@@ -1,0 +1,222 @@
+//! What the pages and e-mails say on the way to a working webhook.
+
+use std::time::Duration;
+
+use serde_json::json;
+use tokio::time::{advance, sleep};
+
+use super::customer::{CONSOLE, Customer};
+use super::imitations::{
+    Answer, DOWN, FLOW, GOOGLE_CHAT, Imitation, PAGE, PRIVATE_SHEET, SCRIPT, SERVER, SHEET, SLACK, STOPPED_FLOW, WORKS,
+    refuses, takes,
+};
+use crate::checks::FrontEnds;
+use crate::owner::WORKSPACE;
+
+impl Customer {
+    /// A customer whose only webhook was disabled, on the page to which the e-mail leads.
+    async fn disabled(options: &[(&str, &str)], url: &str, receiver: Imitation) -> (Self, String) {
+        let mut customer = Self::start(options).await;
+        let id = customer.add(url, "?json", receiver).await;
+        customer.publish(0..10).await;
+        let mail = customer.await_mail("Webhook disabled").await.unwrap();
+        customer.open_link_of(&mail).await;
+        (customer, id)
+    }
+
+    async fn visit(&mut self, id: &str, below: &str) {
+        self.open(&format!("{CONSOLE}/endpoints/{id}{below}")).await;
+    }
+
+    async fn edit(&self, id: &str, patch: serde_json::Value) {
+        self.site.change("PATCH", &format!("{WORKSPACE}/endpoints/{id}"), patch).await.unwrap();
+    }
+
+    #[track_caller]
+    fn reads(&self, shown: &[&str], hidden: &[&str]) {
+        let text = self.text();
+        assert!(shown.iter().all(|words| text.contains(words)), "{shown:?} in {text}");
+        assert!(!hidden.iter().any(|words| text.contains(words)), "{hidden:?} in {text}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_a_status_is_accepted_the_owner_is_told_what_the_receiver_probably_has() {
+    let (mut customer, id) = Customer::disabled(&[], SCRIPT, SHEET).await;
+    customer.visit(&id, "/events/e0").await;
+    customer.reads(&["Your Google script answered 302"], &["Count 302 as delivered"]);
+    customer.visit(&id, "").await;
+    customer.press_main("Count 302 as delivered").await;
+    customer.press_main("Enable").await;
+    customer.reads(&["probably already has the events to which it answered 302"], &[]);
+    assert!(customer.page.contains("value=\"all\" checked"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_script_that_turns_private_fails_although_its_status_is_accepted() {
+    let mut customer = Customer::start(&[]).await;
+    for (url, outcome) in [(SCRIPT, "failed"), (SERVER, "delivered")] {
+        let id = customer.add(url, "", PRIVATE_SHEET).await;
+        customer.edit(&id, json!({"success": [200, 302]})).await;
+        let event = json!({"event_type": "message.sent"});
+        let route = format!("{WORKSPACE}/endpoints/{id}/test");
+        assert_eq!(customer.site.change("POST", &route, event.clone()).await.unwrap()["outcome"], outcome);
+        customer.site.change("POST", &format!("{WORKSPACE}/events"), event).await.unwrap();
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(customer.endpoint(&id).await["last_attempt"]["outcome"], outcome);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_test_says_that_a_web_page_has_answered() {
+    let mut customer = Customer::start(&[]).await;
+    let id = customer.add(SERVER, "", |_| Answer { body: PAGE, ..takes(200) }).await;
+    customer.visit(&id, "/test").await;
+    customer.press_main("Send test event").await;
+    customer.reads(&["Test event delivered", "A web page answered", "Check that the event has arrived"], &[]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_firewall_is_told_the_addresses_of_the_platform() {
+    let options = [("egress-addresses", "198.51.100.7")];
+    Customer::disabled(&options, SERVER, |_| refuses(403, PAGE)).await.0.reads(&["198.51.100.7"], &[]);
+    Customer::disabled(&options, SERVER, |_| refuses(500, PAGE)).await.0.reads(&[], &["198.51.100.7"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_for_which_no_pace_is_found_gets_a_rate() {
+    let (mut customer, _) = Customer::disabled(&[], SERVER, |_| refuses(429, "")).await;
+    customer.press_main("Set a maximum rate").await;
+    assert!(customer.page.contains("id=\"rate_events\""));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_form_asks_what_a_flow_wants_and_names_an_unsupported_chat() {
+    let mut customer = Customer::start(&[]).await;
+    customer.open(&format!("{CONSOLE}/endpoints/new")).await;
+    customer.save(FLOW, "").await;
+    customer.reads(&["Choose Microsoft Teams if"], &[]);
+    assert_eq!(customer.site.json(&format!("{WORKSPACE}/endpoints")).await["data"], json!([]));
+    let form = crate::owner::hidden_fields(&customer.page);
+    for (url, hint) in [(FLOW, "Choose Microsoft Teams if"), (GOOGLE_CHAT, "Google Chat is not supported")] {
+        let check =
+            customer.site.request("POST", &format!("{CONSOLE}/endpoints/check"), format!("{form}&url={url}")).await;
+        assert!(check.body().contains(hint), "{check:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_resend_is_possible_but_not_recommended_until_a_test_passes() {
+    let mut customer = Customer::start(&[]).await;
+    let id = customer.add(FLOW, "json", |_| refuses(400, "")).await;
+    customer.publish(0..2).await;
+    customer.await_idle(&id).await.unwrap();
+    customer.visit(&id, "/dropped").await;
+    customer.reads(&["Your server answered 400", "Resend 2 events"], &[]);
+    customer.press_main("Repair the webhook").await;
+    customer.reads(&["Resend 2 events"], &["chat service"]);
+    customer.press_main("Test").await;
+    customer.answer_at(FLOW, WORKS);
+    customer.press_main("Test").await;
+    customer.press_main("Resend 2 events").await;
+    customer.press_main("Resend").await;
+    assert!(customer.path.ends_with(&id), "each step returns to the repair");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_closed_channel_is_disabled_at_once_unless_it_recovers_automatically() {
+    let revoked: Imitation = |_| refuses(400, "invalid_token");
+    let refused: Imitation = |_| refuses(400, "invalid_blocks");
+    for (url, format, receiver, recovers, is_gone) in [
+        (FLOW, "teams", STOPPED_FLOW, false, true),
+        (FLOW, "teams", STOPPED_FLOW, true, false),
+        (FLOW, "json", STOPPED_FLOW, false, false),
+        (SLACK, "slack", revoked, false, true),
+        (SLACK, "slack", refused, false, false),
+    ] {
+        let mut customer = Customer::start(&[("recovery", "5m")]).await;
+        let id = customer.add(url, format, receiver).await;
+        customer.edit(&id, json!({"recover": recovers})).await;
+        customer.publish(0..1).await;
+        sleep(Duration::from_secs(1)).await;
+        let endpoint = customer.endpoint(&id).await;
+        assert_eq!(endpoint["last_attempt"]["status"], 400);
+        assert_eq!(endpoint["disabled"]["reason"] == "gone", is_gone, "{format}, {recovers}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_an_old_url_is_not_shown_below_the_new_one() {
+    let (mut customer, _) = Customer::disabled(&[], SERVER, |_| refuses(404, "")).await;
+    customer.press_main("Change URL").await;
+    customer.answer_at("https://new.example/", WORKS);
+    customer.save("https://new.example/", "json").await;
+    customer.reads(&["have changed since"], &["nothing at this URL", "Last error"]);
+    customer.press_main("Test").await;
+    customer.press_main("Enable").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_webhook_that_used_up_the_quota_is_named_first() {
+    let mut customer = Customer::start(&[("quota-limit", "8")]).await;
+    let staging = customer.add("https://staging.example/", "", |_| refuses(500, "")).await;
+    let production = customer.add(SERVER, "", WORKS).await;
+    customer.edit(&staging, json!({"description": "Staging"})).await;
+    customer.publish(0..2).await;
+    customer.await_idle(&staging).await.unwrap();
+    customer.edit(&staging, json!({"events": ["contact.created"]})).await;
+    customer.answer_at(SERVER, DOWN);
+    customer.publish(2..3).await;
+    let mail = customer.await_mail("Webhook disabled").await.unwrap();
+    let (summary, _) = mail.split_once("/console/").unwrap();
+    assert!(summary.contains("Staging") && !mail.contains("probably stopped"), "{mail}");
+    customer.visit(&production, "").await;
+    customer.reads(&["Staging had 8 of the failures, and this webhook only 1"], &["probably stopped"]);
+    customer.press_main("Test").await;
+    customer.reads(&["probably stopped"], &[]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_end_of_a_repair_leads_to_the_other_disabled_webhooks() {
+    let mut customer = Customer::start(&[]).await;
+    let urls = ["a", "b", "c", "d"].map(|path| format!("https://dead.example/{path}"));
+    let mut webhooks = Vec::new();
+    for url in &urls {
+        webhooks.push(customer.add(url, "", DOWN).await);
+    }
+    customer.publish(0..30).await;
+    sleep(Duration::from_secs(400)).await;
+    customer.answer_at(&urls[0], WORKS);
+    customer.visit(&webhooks[0], "").await;
+    for label in ["Test", "Enable", "Enable"] {
+        customer.press_main(label).await;
+    }
+    customer.reads(&["3 other webhooks are still disabled"], &[]);
+    assert!(webhooks[1..].iter().all(|id| customer.page.contains(&format!("href=\"{CONSOLE}/endpoints/{id}\""))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_has_expired_is_unknown() {
+    let (mut customer, id) = Customer::disabled(&[], SERVER, DOWN).await;
+    advance(Duration::from_secs(8 * 86_400)).await;
+    sleep(Duration::from_secs(90)).await;
+    customer.site.sign_in().await;
+    customer.visit(&id, "").await;
+    let untrue = ["No attempts yet", "This webhook 0", "Other webhooks", "first event"];
+    customer.reads(&["no longer has"], &untrue);
+    customer.site.change("POST", &format!("{WORKSPACE}/endpoints/{id}/enable"), json!({})).await.unwrap();
+    for below in ["", "/attempts"] {
+        customer.visit(&id, below).await;
+        customer.reads(&[], &untrue);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn whoever_disables_a_webhook_is_told_how_long_events_wait() {
+    let mut customer = Customer::start(&[]).await;
+    let id = customer.add(SERVER, "", WORKS).await;
+    customer.visit(&id, "/disable").await;
+    customer.reads(&["up to 72 h", "100000"], &[]);
+    customer.press_main("Disable").await;
+    customer.reads(&["up to 72 h", "100000"], &[]);
+}
