@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::remedies::{Obstacle, Speed};
@@ -31,11 +31,16 @@ pub async fn read_speed(store: &dyn Store, workspace: &WorkspaceId, endpoint: &E
     let request_ms = median_duration_ms(&deliveries);
     let obstacle = obstacle(endpoint, &log, request_ms);
     let pace = endpoint.health.pace;
+    // The time of a request says nothing about the speed of a stopped endpoint whose receiver has a limit.
+    let has_unknown_limit = obstacle == Some(Obstacle::Held) && log.iter().any(is_refusal);
+    // More lanes cannot help a receiver that is too slow for those that it has.
+    let has_timed_out = log.iter().any(|attempt| attempt.row.outcome == Outcome::Failed(FailureReason::Timeout));
+    let is_overwhelmed = has_timed_out && config.lanes > 1;
     Ok(Speed {
         lanes: config.lanes,
-        usable_lanes: usable_lanes(&deliveries),
+        usable_lanes: usable_lanes(&deliveries).min(if is_overwhelmed { config.lanes } else { u16::MAX }),
         batch: config.batch,
-        request_us: request_ms * 1_000,
+        request_us: if has_unknown_limit { 0 } else { request_ms * 1_000 },
         interval_us: if obstacle == Some(Obstacle::Refusals) { pace.token_interval_us() } else { pace.interval_us },
         chat_interval_us: config.format.rate(&config.url).map(|rate| rate.interval_us()),
         obstacle,
@@ -65,12 +70,15 @@ fn usable_lanes(deliveries: &[&Attempt]) -> u16 {
     lanes.and_then(|lanes| u16::try_from(lanes).ok()).unwrap_or(u16::MAX)
 }
 
+fn is_refusal(attempt: &Attempt) -> bool {
+    attempt.row.status == Some(429)
+}
+
 /// `log` has the newest attempt first.
 fn obstacle(endpoint: &Endpoint, log: &[Attempt], request_ms: u64) -> Option<Obstacle> {
     if endpoint.status() != EndpointStatus::Enabled {
         return Some(Obstacle::Held);
     }
-    let is_refusal = |attempt: &Attempt| attempt.row.status == Some(429);
     let last = endpoint.last_attempt.as_ref();
     let has_failed =
         last.is_some_and(|it| it.row.outcome != Outcome::Delivered && !it.row.is_split() && !is_refusal(it));

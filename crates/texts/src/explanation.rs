@@ -51,7 +51,11 @@ impl Explanation {
             None => (Cause::of(&row.exchange(), policy.success)?, policy.clone()),
         };
         policy.timeout = row.timeout().unwrap_or(policy.timeout);
-        Some(Self::of_cause(locale, cause, row.status, &policy))
+        let mut explanation = Self::of_cause(locale, cause, row.status, &policy);
+        if cause == Cause::Timeout && config.is_some_and(|config| config.lanes > 1) {
+            explanation.action = format!("{} {}", explanation.action, Texts::of(locale).explanations.fewer_lanes);
+        }
+        Some(explanation)
     }
 
     fn of_cause(locale: Locale, cause: Cause, status: Option<u16>, policy: &Policy) -> Self {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use serde_json::{Value, json};
 
@@ -14,6 +15,9 @@ promises!(
     lanes_are_not_offered_for_one_contact_or_beyond_a_rate,
     a_chat_channel_that_is_behind_is_advised_only_to_get_fewer_events,
     a_channel_that_keeps_answering_429_is_behind,
+    only_lanes_that_a_receiver_with_one_worker_can_take_are_preselected,
+    a_receiver_that_times_out_with_several_lanes_is_advised_to_have_fewer,
+    a_receiver_that_answers_429_is_advised_to_raise_its_limit_and_gets_no_time_on_enable,
     a_failing_receiver_is_offered_no_way_to_speed_up,
     a_burst_that_is_soon_delivered_is_not_called_behind,
     enable_shows_how_long_a_large_backlog_takes_where_that_is_known,
@@ -72,7 +76,7 @@ async fn a_slow_receiver_is_offered_lanes_first_with_their_price_and_the_time_th
     for words in [
         "240 events are waiting. New events arrive about 16 min late.",
         "Events of different contacts can overtake each other.",
-        "value=\"4\" checked> <span>4 at a time<br><span class=\"hint\">The waiting events take about 4 min instead of 16 min.",
+        "value=\"4\"> <span>4 at a time<br><span class=\"hint\">The waiting events take about 4 min instead of 16 min.",
         "64 at a time<br><span class=\"hint\">The waiting events take about 15 s instead of 16 min.",
     ] {
         assert!(page.text.contains(words), "{words}: {page:?}");
@@ -85,6 +89,41 @@ async fn a_slow_receiver_is_offered_lanes_first_with_their_price_and_the_time_th
     assert_eq!(browser.send(&page, &speed_up, &[("lanes", "many")]).await.status, 422);
     assert_eq!(location(&browser.send(&page, &speed_up, &[("lanes", "16")]).await), console_path);
     assert_eq!(service.get(&path).await.body["lanes"], 16);
+}
+
+async fn only_lanes_that_a_receiver_with_one_worker_can_take_are_preselected(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    for (request_ms, selected, warnings) in [(1_000, Some("4"), 2), (2_000, None, 3)] {
+        let (path, console_path) = with_backlog(&service, json!({}), 100, 100).await;
+        deliver_ten(&service, &path, request_ms).await;
+        let page = Browser::of(&service, "acme", false).await.get(&format!("{console_path}/speed-up")).await.text;
+        let checked = page.split_once("\" checked>").map(|(before, _)| before.rsplit('"').next().unwrap());
+        assert_eq!((checked, page.matches("it answers too late").count()), (selected, warnings), "{page}");
+    }
+}
+
+async fn a_receiver_that_times_out_with_several_lanes_is_advised_to_have_fewer(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let (path, _) = with_backlog(&service, json!({"lanes": 4}), 100, 100).await;
+    deliver_ten(&service, &path, 1_000).await;
+    assert_eq!(remedies(&service, &path).await, ["lanes", "batches", "fewer_events"]);
+    service.attempt_in(&path, 0, Outcome::Failed(FailureReason::Timeout), RETRY).await;
+    let attempts = service.get(&format!("{path}/attempts")).await.body.to_string();
+    assert!(attempts.contains("lower Simultaneous deliveries"), "{attempts}");
+    service.pass(Duration::from_secs(30));
+    deliver_ten(&service, &path, 1_000).await;
+    assert_eq!(remedies(&service, &path).await, ["batches", "fewer_events"]);
+}
+
+async fn a_receiver_that_answers_429_is_advised_to_raise_its_limit_and_gets_no_time_on_enable(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let (path, console_path) = with_backlog(&service, json!({}), 100, 100).await;
+    deliver_ten(&service, &path, 4_000).await;
+    service.answer_with(&path, 429, RETRY).await;
+    assert_eq!(remedies(&service, &path).await, ["receiver_limit", "batches", "fewer_events"]);
+    assert_eq!(service.post(&format!("{path}/disable"), "").await.status, 200);
+    let page = Browser::of(&service, "acme", false).await.get(&format!("{console_path}/enable")).await.text;
+    assert!(page.contains("90 ") && !page.contains("Sending them takes"), "{page}");
 }
 
 async fn lanes_are_not_offered_for_one_contact_or_beyond_a_rate(kind: StoreKind) {

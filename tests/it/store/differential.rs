@@ -196,8 +196,7 @@ const POSTPONEMENT_RESULTS: &[&str] = &["postponed Ok([true])", "postponed Ok([f
 const BORROWING_RESULTS: &[&str] = &["took back Ok(Evicted { freed_bytes: 2", "BacklogBytes"];
 
 /// The same for a run in which backlogs move.
-const MOVE_RESULTS: &[&str] =
-    &["moved: 3, progress: More", "progress: Leased, ready", "progress: Done, ready: [LaneId"];
+const MOVE_RESULTS: &[&str] = &["progress: More", "progress: Leased, ready", "progress: Done, ready: [LaneId"];
 
 /// The same for a run with an archive.
 const JOURNAL_RESULTS: &[&str] = &[

@@ -175,9 +175,10 @@ pub struct HealthView {
     #[schema(nullable = false)]
     forecast: Option<ForecastView>,
     /// What would deliver the backlog sooner, the best first. It is only returned when one endpoint is retrieved that has had
-    /// a backlog for ten seconds, and is not failing. Later releases may add values.
+    /// a backlog for ten seconds, unless it needs a repair. Later releases may add values.
     ///
     /// - `lanes`: raise `lanes`. Events are then only in order for each contact.
+    /// - `receiver_limit`: the receiver answers 429, so raise its own limit on requests.
     /// - `batches`: set `batch`, once the receiver is prepared for it.
     /// - `larger_batches`: raise the limits in `batch`.
     /// - `higher_rate`: raise `rate`.

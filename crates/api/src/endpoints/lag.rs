@@ -90,6 +90,7 @@ impl Lag {
         }
         Some(match self.remedies.first()? {
             Remedy::Lanes => "use more lanes, which keep the order only for each contact",
+            Remedy::ReceiverLimit => "raise the receiver's limit on requests",
             Remedy::Batches => "use batches",
             Remedy::LargerBatches => "use larger batches or a faster receiver",
             Remedy::HigherRate => "raise the rate",

@@ -13,6 +13,7 @@ use recadero_api::endpoints::update::Patch;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::clock::millis;
 use recadero_core::reporting::remedies::{Obstacle, Remedy};
 
 use super::questions::endpoint_path;
@@ -47,8 +48,8 @@ struct Offer {
     heading: Text,
     effect: Text,
     button: Text,
-    /// The id of its field in the form of the webhook.
-    field: &'static str,
+    /// Where its button leads, below the path of the webhook.
+    target: &'static str,
 }
 
 struct LaneChoice {
@@ -78,7 +79,7 @@ async fn offer(page: Page, at: EndpointPath, State(service): State<Arc<Service>>
         texts,
         path: format!("{}{}", page.base(), endpoint_path(&at)),
         situation: situation(texts, endpoint.backlog_events, &lag),
-        lane_choices: lane_choices(texts, &lag),
+        lane_choices: lane_choices(texts, &lag, millis(endpoint.config.timeout_under(&service.policy))),
         offers: lag.remedies.iter().map(|remedy| Offer::of(texts, *remedy)).collect(),
         has_one_lane: endpoint.config.lanes == 1,
         page,
@@ -98,15 +99,19 @@ fn situation(texts: &Texts, waiting: u64, lag: &Lag) -> String {
     sentences.join(" ")
 }
 
-fn lane_choices(texts: &Texts, lag: &Lag) -> Vec<LaneChoice> {
+/// Only a number that is safe for any receiver is preselected.
+fn lane_choices(texts: &Texts, lag: &Lag, timeout_ms: u64) -> Vec<LaneChoice> {
     let present_ms = lag.delay_ms.unwrap_or_default();
     let time_ms = |lanes| lag.speed.time_ms_with(lanes, present_ms);
     let choices = lag.speed.lane_choices();
-    let selected = choices.iter().find(|lanes| time_ms(**lanes) <= GOOD_ENOUGH_MS).or(choices.last());
-    let choice = |lanes: &u16| LaneChoice {
-        lanes: *lanes,
-        hint: (texts.speed_up.saving)(&duration(about(time_ms(*lanes))), &duration(about(present_ms))),
-        is_selected: Some(lanes) == selected,
+    let safe: Vec<_> = choices.iter().filter(|lanes| lag.speed.is_safe_with(**lanes, timeout_ms)).collect();
+    let selected = safe.iter().find(|lanes| time_ms(***lanes) <= GOOD_ENOUGH_MS).or(safe.last()).copied();
+    let choice = |lanes: &u16| {
+        let mut hint = (texts.speed_up.saving)(&duration(about(time_ms(*lanes))), &duration(about(present_ms)));
+        if !safe.contains(&lanes) {
+            hint = format!("{hint} {}", texts.speed_up.needs_workers);
+        }
+        LaneChoice { lanes: *lanes, hint, is_selected: Some(lanes) == selected }
     };
     choices.iter().map(choice).collect()
 }
@@ -128,18 +133,18 @@ async fn set_lanes(
 impl Offer {
     fn of(texts: &Texts, remedy: Remedy) -> Self {
         let texts = &texts.speed_up;
-        let field = match remedy {
-            Remedy::Lanes => "lanes",
-            Remedy::Batches | Remedy::LargerBatches => "batch",
-            Remedy::HigherRate => "rate_events",
-            Remedy::FewerEvents => "events",
+        let target = match remedy {
+            Remedy::Lanes | Remedy::ReceiverLimit => "",
+            Remedy::Batches | Remedy::LargerBatches => "/edit#batch",
+            Remedy::HigherRate => "/edit#rate_events",
+            Remedy::FewerEvents => "/edit#events",
         };
         Self {
             remedy,
             heading: (texts.heading)(remedy),
             effect: (texts.effect)(remedy),
             button: (texts.button)(remedy),
-            field,
+            target,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! What an owner can do about an endpoint that is behind. The API, the console and e-mails only put this into words.
 //!
 //! A remedy is offered only if it removes what limits this endpoint: the time of each request, a rate, or a receiver that
-//! refuses more. Those that need no change at the receiver come first, and giving up events comes last.
+//! refuses more. Those that need no developer come first, and giving up events comes last.
 
 use crate::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
 use crate::names;
@@ -13,11 +13,13 @@ const LANE_CHOICES: [u16; 3] = [4, 16, 64];
 const WORTHWHILE_PERCENT: u64 = 70;
 
 names! {
-    /// A change of an endpoint's settings that lets it catch up sooner.
+    /// A change that lets an endpoint catch up sooner.
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
     pub enum Remedy {
         /// Send the events of different contacts at the same time.
         Lanes = "lanes",
+        /// Raise the limit of a receiver that answers 429.
+        ReceiverLimit = "receiver_limit",
         /// Turn batches on.
         Batches = "batches",
         /// Raise the limits of a batch.
@@ -70,6 +72,9 @@ impl Speed {
         if !self.lane_choices().is_empty() {
             remedies.push(Remedy::Lanes);
         }
+        if self.obstacle == Some(Obstacle::Refusals) && self.chat_interval_us.is_none() {
+            remedies.push(Remedy::ReceiverLimit);
+        }
         match self.batch {
             None if self.chat_interval_us.is_none() => remedies.push(Remedy::Batches),
             Some(limits) if limits.max_events < BATCH_EVENTS_MAX || limits.max_bytes < BATCH_BYTES_MAX => {
@@ -103,6 +108,11 @@ impl Speed {
         choices
     }
 
+    /// Whether a receiver that handles one request at a time would still answer each of so many lanes in time.
+    pub fn is_safe_with(&self, lanes: u16, timeout_ms: u64) -> bool {
+        u64::from(lanes) * self.request_us < timeout_ms * 1_000
+    }
+
     /// How long so many events take, in milliseconds, if batches are full. `None` if neither a rate nor the receiver's time is
     /// known.
     pub fn time_ms(&self, events: u64) -> Option<u64> {
@@ -127,7 +137,7 @@ impl Speed {
 
 #[cfg(test)]
 mod tests {
-    use super::Remedy::{Batches, FewerEvents, HigherRate, Lanes, LargerBatches};
+    use super::Remedy::{Batches, FewerEvents, HigherRate, Lanes, LargerBatches, ReceiverLimit};
     use super::*;
 
     /// A receiver that takes 100 ms, and gets the events of many contacts in one lane.
@@ -146,7 +156,7 @@ mod tests {
     #[test]
     fn only_what_removes_the_limit_of_an_endpoint_is_offered() {
         let largest = BatchLimits { max_events: BATCH_EVENTS_MAX, max_bytes: BATCH_BYTES_MAX };
-        let cases: [(Speed, &[Remedy]); 14] = [
+        let cases: [(Speed, &[Remedy]); 15] = [
             (PLAIN, &[Lanes, Batches, FewerEvents]),
             (Speed { lanes: 64, ..PLAIN }, &[Batches, FewerEvents]),
             (Speed { usable_lanes: 1, ..PLAIN }, &[Batches, FewerEvents]),
@@ -155,7 +165,11 @@ mod tests {
             (Speed { batch: Some(largest), ..PLAIN }, &[Lanes, FewerEvents]),
             (Speed { interval_us: 500_000, ..PLAIN }, &[Batches, HigherRate, FewerEvents]),
             (Speed { interval_us: 10_000, ..PLAIN }, &[Lanes, Batches, FewerEvents]),
-            (Speed { interval_us: 500_000, obstacle: Some(Obstacle::Refusals), ..PLAIN }, &[Batches, FewerEvents]),
+            (
+                Speed { interval_us: 500_000, obstacle: Some(Obstacle::Refusals), ..PLAIN },
+                &[ReceiverLimit, Batches, FewerEvents],
+            ),
+            (Speed { obstacle: Some(Obstacle::Refusals), ..CHAT }, &[FewerEvents]),
             (Speed { obstacle: Some(Obstacle::Failures), ..PLAIN }, &[]),
             (Speed { obstacle: Some(Obstacle::Held), ..PLAIN }, &[]),
             (CHAT, &[FewerEvents]),

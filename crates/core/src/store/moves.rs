@@ -9,6 +9,8 @@
 //!
 //! - A lane's current event stays, and so do the followers that its lease covers. The move waits there until they have left.
 //! - The older lanes keep sending during the move. The new ones start when the older ones are empty.
+//! - While one of several older lanes has a failed event, the move waits. The other lanes would otherwise hand over their
+//!   events, and nothing would be sent until the retries end.
 //! - A generation between the oldest and the newest is removed when it is empty. It has never sent, so it keeps nothing.
 //!
 //! Rejected:
@@ -20,7 +22,7 @@
 use crate::ids::LaneId;
 
 /// The number of events that one step moves.
-pub const MOVE_STEP_EVENTS: usize = 500;
+pub const MOVE_STEP_EVENTS: usize = 300;
 
 /// A step also ends when it has moved this many bytes.
 pub const MOVE_STEP_BYTES: u64 = 2 << 20;
@@ -42,7 +44,7 @@ pub enum MoveProgress {
     More,
     /// The next event is being attempted.
     Leased,
-    /// No event is left, or the next one waits for another attempt. Maintenance reports the endpoint when that changes.
+    /// No event is left, or the move waits for a retry. Maintenance reports the endpoint when that changes.
     #[default]
     Done,
 }

@@ -14,6 +14,11 @@ texts! {
                     en: "Allow simultaneous deliveries: they also speed up the events that already wait.",
                     es: "Permite envíos simultáneos: también aceleran los eventos que ya están en espera.",
                 }
+                Remedy::ReceiverLimit => {
+                    en: "Your server answers 429 when we send faster. Raise its limit on requests, or choose fewer events.",
+                    es: "Tu servidor responde 429 cuando enviamos más rápido. Aumenta su límite de solicitudes o elige \
+                         menos eventos.",
+                }
                 Remedy::Batches => {
                     en: "Turn on batches if your server accepts them: they also speed up the events that already wait.",
                     es: "Activa los lotes si tu servidor los admite: también aceleran los eventos que ya están en espera.",
@@ -54,6 +59,7 @@ texts! {
         heading(remedy: Remedy) -> Text {
             match remedy {
                 Remedy::Lanes => { en: "Send events in parallel", es: "Envía eventos en paralelo" }
+                Remedy::ReceiverLimit => { en: "Raise your server's limit", es: "Aumenta el límite de tu servidor" }
                 Remedy::Batches => { en: "Send events in batches", es: "Envía los eventos en lotes" }
                 Remedy::LargerBatches => { en: "Allow larger batches", es: "Permite lotes más grandes" }
                 Remedy::HigherRate => { en: "Raise the maximum rate", es: "Sube el ritmo máximo" }
@@ -67,6 +73,12 @@ texts! {
                          to the events that already wait, and you can take it back at any time.",
                     es: "Tu servidor recibe varias solicitudes a la vez, con el mismo cuerpo que ahora. También se aplica \
                          a los eventos que ya están en espera, y puedes deshacerlo cuando quieras.",
+                }
+                Remedy::ReceiverLimit => {
+                    en: "In an automation tool, the limit on requests usually depends on your plan. We speed up by \
+                         ourselves once it is higher.",
+                    es: "En una herramienta de automatización, el límite de solicitudes suele depender de tu plan. \
+                         Cuando sea mayor, aceleraremos automáticamente.",
                 }
                 Remedy::Batches => {
                     en: "Each request carries many events, still in order. The body changes, so a developer has to \
@@ -96,6 +108,7 @@ texts! {
         button(remedy: Remedy) -> Text {
             match remedy {
                 Remedy::Lanes => { en: "Send in parallel", es: "Enviar en paralelo" }
+                Remedy::ReceiverLimit => { en: "Back to the webhook", es: "Volver al webhook" }
                 Remedy::Batches => { en: "Set up batches", es: "Configurar los lotes" }
                 Remedy::LargerBatches => { en: "Change the batches", es: "Cambiar los lotes" }
                 Remedy::HigherRate => { en: "Change the rate", es: "Cambiar el ritmo" }
@@ -115,6 +128,11 @@ texts! {
         saving(time: &str, present: &str) {
             en: format!("The waiting events take about {time} instead of {present}."),
             es: format!("Los eventos en espera tardarán aproximadamente {time} en lugar de {present}."),
+        }
+        /// Beside a number of lanes that would overwhelm a receiver with one worker.
+        needs_workers {
+            en: "If your server handles fewer at once, it answers too late, and the webhook can be disabled.",
+            es: "Si tu servidor atiende menos a la vez, responderá tarde y el webhook puede deshabilitarse.",
         }
         lanes_set(lanes: u16) {
             en: format!("We send up to {lanes} events at a time. To take it back, change Simultaneous deliveries in the \

@@ -17,6 +17,11 @@ texts! {
             es: "Comprueba que el evento haya llegado. Si es así, configura este webhook para que {status} cuente como \
                  entregado.",
         }
+        /// Follows the advice on a timeout, if the endpoint has several lanes.
+        fewer_lanes {
+            en: "If it cannot take so many requests at once, lower Simultaneous deliveries in the advanced settings.",
+            es: "Si no admite tantas solicitudes a la vez, reduce Envíos simultáneos en la configuración avanzada.",
+        }
         sentences(cause: Cause) -> Sentences {
             match cause {
                 Cause::Delivered => {

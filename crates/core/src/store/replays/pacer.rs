@@ -129,7 +129,7 @@ impl ReplayPacer {
         self.departures.retain(|(at, _)| *at + time > now);
         let departed: u64 = self.departures.iter().map(|(_, events)| events).sum();
         let per_request = endpoint.config.batch.map_or(1, |batch| u64::from(batch.max_events));
-        let interval_us = endpoint.health.pace.interval_us;
+        let interval_us = endpoint.health.pace.demanded_interval_us();
         if interval_us == 0 {
             // One request for each lane, and the next one.
             return departed.max((u64::from(endpoint.config.lanes) + 1) * per_request);

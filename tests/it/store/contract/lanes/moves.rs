@@ -129,11 +129,10 @@ async fn the_other_lanes_keep_their_events_while_one_waits_for_a_retry(open: &Op
     fixture.advance(MINUTE);
     let retry = fixture.lease(&even).await;
     assert_eq!((retry.seq, retry.attempt), (4, 2));
-    let NextStep::Next(last) = fixture.deliver(&retry).await.next_step else { panic!() };
-    fixture.deliver(&last).await;
+    fixture.deliver(&retry).await;
     fixture.run_maintenance().await;
     assert_eq!(fixture.store.take_due_moves(), [(ws("w"), ep("ep_a"))]);
-    assert_eq!(step(&fixture, ALL).await.moved, 3);
+    assert_eq!(step(&fixture, ALL).await.moved, 4);
     assert_eq!(lane_of_event(&fixture, "1").await, lane_of("w", "ep_a", 2, 1));
 }
 
