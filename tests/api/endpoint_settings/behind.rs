@@ -14,6 +14,7 @@ promises!(
     a_slow_receiver_is_offered_lanes_first_with_their_price_and_the_time_that_they_save,
     lanes_are_not_offered_for_one_contact_or_beyond_a_rate,
     a_chat_channel_that_is_behind_is_advised_only_to_get_fewer_events,
+    readers_get_the_same_advice_although_the_mask_hides_that_the_url_is_of_a_workflow,
     a_channel_that_keeps_answering_429_is_behind,
     only_lanes_that_a_receiver_with_one_worker_can_take_are_preselected,
     a_receiver_that_times_out_with_several_lanes_is_advised_to_have_fewer,
@@ -150,6 +151,20 @@ async fn a_chat_channel_that_is_behind_is_advised_only_to_get_fewer_events(kind:
     assert!(browser.get(LIST).await.text.contains(BEHIND));
     let page = browser.get(&console_path).await.text;
     assert!(page.contains("Select fewer event types, or add a condition.") && !page.contains("atches"), "{page}");
+}
+
+async fn readers_get_the_same_advice_although_the_mask_hides_that_the_url_is_of_a_workflow(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let fields = json!({"url": "https://hooks.slack.com/triggers/T0/1/s3cr3t", "format": "slack"});
+    let (path, console_path) = with_backlog(&service, fields, 40, 40).await;
+    deliver_ten(&service, &path, 300).await;
+    assert_eq!(remedies(&service, &path).await, ["fewer_events"]);
+
+    let shown = service.send_as(&service.token("acme", true).await, "GET", &path, "").await.body;
+    assert_eq!(shown["url"], "https://hooks.slack.com/…");
+    assert_eq!(shown["health"]["remedies"], json!(["fewer_events"]));
+    let page = Browser::of(&service, "acme", true).await.get(&format!("{console_path}/speed-up")).await.text;
+    assert!(page.contains("<h2 id=\"fewer_events\"") && !page.contains("<h2 id=\"higher_rate\""), "{page}");
 }
 
 async fn a_channel_that_keeps_answering_429_is_behind(kind: StoreKind) {

@@ -73,7 +73,12 @@ impl Service {
     /// cannot be read, which must not keep anybody from seeing or enabling it.
     #[doc(hidden)]
     pub async fn speed(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Option<Speed> {
-        read_speed(&*self.store, workspace, endpoint).await.ok()
+        if endpoint.config.format.is_json() {
+            return read_speed(&*self.store, workspace, endpoint).await.ok();
+        }
+        // A chat service's rate can depend on the path of the URL, which may be masked in `endpoint`.
+        let stored = self.store.endpoint(workspace, &endpoint.id).await.ok()??;
+        read_speed(&*self.store, workspace, &stored).await.ok()
     }
 
     fn has_old_backlog(&self, endpoint: &Endpoint) -> bool {
