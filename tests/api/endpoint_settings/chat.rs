@@ -21,6 +21,7 @@ promises!(
     a_channel_needs_no_verification_for_as_long_as_it_has_its_format,
     no_reader_sees_or_finds_the_path_of_a_channel,
     writers_and_programs_see_and_keep_the_whole_url_of_a_channel,
+    a_masked_url_is_refused_also_after_a_change_to_json,
     no_attempt_shows_a_signature_of_another_body,
     the_console_preselects_the_format_and_offers_it_after_a_refusal,
     discord_is_asked_to_confirm_a_message_unless_200_is_a_failure,
@@ -172,6 +173,18 @@ async fn writers_and_programs_see_and_keep_the_whole_url_of_a_channel(kind: Stor
     assert_eq!(service.api.endpoint(&workspace, &id).await.unwrap().config.url, SLACK);
     assert_eq!(service.api.endpoints_at(&workspace, &Seek::First, 1).await.unwrap()[0].config.url, SLACK);
     assert_eq!(service.api.read_endpoints(&[(workspace, id)]).await.unwrap()[0].1.config.url, SLACK);
+}
+
+async fn a_masked_url_is_refused_also_after_a_change_to_json(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = create(&service, SLACK, json!("slack")).await;
+    assert_eq!(service.patch(&path, r#"{"format": "json"}"#).await.status, 200);
+    let masked = service.send_as(&service.token("acme", true).await, "GET", &path, "").await.body["url"].take();
+    assert_eq!(masked, "https://hooks.slack.com/…");
+
+    let problem = service.patch(&path, &json!({"url": masked}).to_string()).await.problem();
+    assert!(problem.starts_with("422 invalid_url") && problem.contains("is masked"), "{problem}");
+    assert_eq!(service.get(&path).await.body["url"], SLACK);
 }
 
 async fn no_attempt_shows_a_signature_of_another_body(kind: StoreKind) {

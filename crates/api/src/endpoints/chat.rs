@@ -6,8 +6,13 @@ use recadero_core::store::records::{Config, Endpoint};
 
 use crate::{Code, Problem, ProblemReason, Service};
 
-/// Refuses what cannot be combined with a chat format.
+/// Refuses a masked URL, and what cannot be combined with a chat format.
 pub(super) fn check(config: &Config) -> Result<(), Problem> {
+    // This is the mask in percent-encoding. A reader's export would otherwise replace a URL that works. The format does not
+    // matter, because the URL of a channel stays masked after a change to JSON.
+    if config.url.ends_with("/%E2%80%A6") {
+        return Err(Problem::with_field(Code::InvalidUrl, "url", "is masked; use the whole URL of the channel"));
+    }
     if config.format.is_json() {
         return Ok(());
     }
@@ -16,10 +21,6 @@ pub(super) fn check(config: &Config) -> Result<(), Problem> {
         return Err(
             Problem::with_field(Code::InvalidBody, "batch", sentence).with_reason(ProblemReason::ChatWithBatches)
         );
-    }
-    // This is the mask in percent-encoding. A reader's export would otherwise replace a URL that works.
-    if config.url.ends_with("/%E2%80%A6") {
-        return Err(Problem::with_field(Code::InvalidUrl, "url", "is masked; use the whole URL of the channel"));
     }
     Ok(())
 }
