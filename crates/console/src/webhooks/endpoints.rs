@@ -31,6 +31,7 @@ use crate::widgets::url_query::url_query;
 use crate::widgets::webhook_name::WebhookName;
 use crate::widgets::{chart, event_names, list_page};
 
+mod cursor;
 mod selection;
 
 use selection::{Column, Position, Selection};
@@ -105,14 +106,15 @@ async fn list(
 ) -> Result<Response, Problem> {
     let page = page.in_workspace(&service, &workspace).await?;
     let texts = page.texts;
-    let seek = list_page::seek(&params, Position::parse)?;
     let selection = Selection::of(&params);
+    let seek = list_page::seek(&params, |text| Position::parse(text, selection.sort))?;
     let path = format!("{}/workspaces/{workspace}", page.base());
     let href = |sort, cursor: &str| format!("{path}?{}", selection.to_query(sort, cursor));
     let total = service.endpoint_ids(&workspace).await?.len();
     let (endpoints, matches) =
         selection.read(&service, page.url_access(), &workspace, &seek, PAGE_ROWS + 1, total).await?;
-    let Some(list) = ListPage::new(&seek, endpoints, PAGE_ROWS, |(position, _)| position.to_text()) else {
+    let Some(list) = ListPage::new(&seek, endpoints, PAGE_ROWS, |(position, _)| position.to_text(selection.sort))
+    else {
         return Ok(page.context.redirect_back(&href(selection.sort, "")));
     };
     let links = list.links(texts, |cursor| href(selection.sort, cursor));

@@ -50,14 +50,11 @@ pub enum Before {
 }
 
 impl Before {
+    /// Reads the number that [`Self::end`] gives a URL.
     fn parse(text: &str) -> Option<Self> {
-        if text == "end" { Some(Self::End) } else { text.parse().ok().map(Self::Number) }
-    }
-
-    fn to_param(self) -> String {
-        match self {
-            Self::Number(number) => number.to_string(),
-            Self::End => "end".to_owned(),
+        match text.parse().ok()? {
+            u64::MAX => Some(Self::End),
+            number => Some(Self::Number(number)),
         }
     }
 
@@ -183,7 +180,7 @@ impl LogQuery {
 
     /// The filters and the order as the query of a URL, followed by another parameter.
     pub fn to_url_query(&self, name: &'static str, value: &str) -> String {
-        let before = self.before.map(Before::to_param).unwrap_or_default();
+        let before = self.before.map(|before| before.end().to_string()).unwrap_or_default();
         let others = [
             ("offset", self.day_offset.clone()),
             ("end_offset", self.day_end_offset.clone()),

@@ -9,7 +9,7 @@ use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 
-use super::CONCURRENT_READS;
+use super::{CONCURRENT_READS, cursor};
 use crate::webhooks::state::State;
 use crate::widgets::chart;
 use crate::widgets::sort::{Column as _, Sort};
@@ -48,7 +48,7 @@ impl crate::widgets::sort::Column for Column {
 }
 
 /// The states by urgency.
-const BY_URGENCY: [State; 12] = [
+pub(super) const BY_URGENCY: [State; 12] = [
     State::Failing,
     State::DisabledAutomatically,
     State::Retrying,
@@ -73,20 +73,17 @@ pub struct Position {
 }
 
 impl Position {
-    pub fn parse(text: &str) -> Option<Self> {
+    /// Reads the text of a cursor in a list with this order.
+    pub fn parse(text: &str, sort: Sort<Column>) -> Option<Self> {
         let mut fields = text.splitn(3, ' ');
-        let value = match fields.next()? {
-            "-" => None,
-            number => Some(number.parse().ok()?),
-        };
+        let value = cursor::value_of(fields.next()?.parse().ok()?, sort.by);
         let id = fields.next()?;
         let name = fields.next()?;
         Some(Self { value, name: name.to_owned(), id: EndpointId::trusted(id) })
     }
 
-    pub fn to_text(&self) -> String {
-        let value = self.value.map_or("-".to_owned(), |value| value.to_string());
-        format!("{value} {} {}", self.id, self.name)
+    pub fn to_text(&self, sort: Sort<Column>) -> String {
+        format!("{} {} {}", cursor::number_of(self.value, sort), self.id, self.name)
     }
 
     /// Webhooks without a value come last in both directions.
