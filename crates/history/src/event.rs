@@ -20,7 +20,7 @@ use crate::answer::ALL_TIME;
 use crate::attempts::unite;
 use crate::merge::BySource;
 use crate::reader::{Stored, within};
-use crate::{Answer, Cause, Error, FRONT, Limit, Missing, Reader, Records};
+use crate::{Answer, Cause, Error, FRONT, Limit, Missing, MissingAttempts, Reader, Records};
 
 /// The maximum number of attempts that are returned for one event.
 const ATTEMPTS_MAX: usize = 1_000;
@@ -142,14 +142,14 @@ impl Reader<'_> {
         located: Option<LocatedEvent>,
     ) -> store::Result<(Records, Missing)> {
         let log = self.whole_log(endpoint, &|attempt| attempt.row.event_id == *id).await?;
-        let missing_until_ms = log.missing.until_ms();
+        let missing_attempts = MissingAttempts::up_to(log.missing.until_ms());
         let missing = if log.rows.is_empty() {
             Missing::of(ALL_TIME, Cause::NotKept)
         } else {
             Stored(self).with_lost_writes(&log.missing).await
         };
         let payloads = self.payloads(endpoint, located).await?;
-        Ok((Records { attempts: log.rows, missing_until_ms, ..payloads }, missing))
+        Ok((Records { attempts: log.rows, missing: missing_attempts, ..payloads }, missing))
     }
 }
 
@@ -173,7 +173,7 @@ fn join(mut stored: Records, mut archived: ArchivedEvent) -> Records {
     // A row that only the archive has shows that the store's log is not whole up to then.
     let is_stored = |row: &Attempt| stored.attempts.iter().any(|own| own.at_ms == row.at_ms);
     let lacking_ms = archived_attempts.iter().filter(|row| !is_stored(row)).map(|row| row.at_ms).max();
-    stored.missing_until_ms = stored.missing_until_ms.max(lacking_ms);
+    stored.missing = stored.missing.max(MissingAttempts::up_to(lacking_ms));
     stored.attempts = unite(BySource { stored: stored.attempts, archived: archived_attempts });
     stored
 }

@@ -32,6 +32,19 @@ pub(crate) enum Payloads {
     Unknown,
 }
 
+impl Payloads {
+    /// What the result of reading the archive's extent says.
+    pub(crate) fn of(extent: Result<Extent>) -> Result<Self> {
+        match extent {
+            Ok(extent) if extent.has_payloads => Ok(Self::Kept(extent)),
+            Ok(_) => Ok(Self::NotKept),
+            // A damaged journal must not hide the endpoint, or hold up its e-mails.
+            Err(StoreError::Refused(_)) => Ok(Self::Unknown),
+            Err(error) => Err(error),
+        }
+    }
+}
+
 impl Lost {
     pub async fn read(
         store: &dyn Store,
@@ -41,17 +54,8 @@ impl Lost {
         loss: Loss,
     ) -> Result<Self> {
         let has_archive = policy.archive.is_some() && store.journal().is_some();
-        let payloads = if has_archive {
-            match Extent::read(store, policy, workspace).await {
-                Ok(extent) if extent.has_payloads => Payloads::Kept(extent),
-                Ok(_) => Payloads::NotKept,
-                // A damaged journal must not hide the endpoint, or hold up its e-mails.
-                Err(StoreError::Refused(_)) => Payloads::Unknown,
-                Err(error) => return Err(error),
-            }
-        } else {
-            Payloads::NotKept
-        };
+        let payloads =
+            if has_archive { Payloads::of(Extent::read(store, policy, workspace).await)? } else { Payloads::NotKept };
         Ok(Self::new(loss, endpoint.config.created_ms, payloads))
     }
 

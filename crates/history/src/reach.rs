@@ -41,9 +41,10 @@ impl Reader<'_> {
         let read_stored = self.parts.store.log_reach(self.workspace, &endpoint.id);
         let (stored, extent) = try_join(read_stored, self.extent()).await?;
         let Some((archive, mut extent)) = self.parts.archive.zip(extent) else { return Ok((stored, None)) };
+        // Missing files are a gap too, but one that only the storage can show.
         let files = match within(Some(REACH_TIME_MAX), archive.last_hole(self.workspace)).await {
-            Ok(hole) => {
-                extent = extent.with_gap(hole);
+            Ok(gap) => {
+                extent = extent.with_gap(gap);
                 Files::Checked
             }
             Err(_) => Files::Unchecked,
@@ -56,7 +57,7 @@ impl Reader<'_> {
 
 /// Extends the reach of the store's log by that of the archive.
 pub(crate) fn extend(stored: LogReach, extent: &Extent, files: Files, lifetime: Lifetime) -> LogReach {
-    // The store's log can also be empty because its rows have expired, or were lost with the store's last writes.
+    // An empty log shows that there never was a row, unless rows can have expired or were lost with the store's last writes.
     let never_had_rows = stored == LogReach::default() && lifetime.is_young && extent.writes_lost_ms.is_none();
     if never_had_rows {
         return stored;

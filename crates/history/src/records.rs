@@ -21,14 +21,31 @@ use recadero_core::store::replays::StoredCopy;
 use crate::Reader;
 use crate::answer::ALL_TIME;
 
-/// Which attempts of an event may be missing from those that a caller has read.
-#[derive(Clone, Copy, Debug)]
+/// Which attempts of an event may be missing from those that a caller has read. Of two values, the greater includes the other.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub enum MissingAttempts {
+    #[default]
     None,
     /// Those up to this time, in Unix milliseconds.
     Until(u64),
     /// Those of any time, because only some rows of the log were read.
     Any,
+}
+
+impl MissingAttempts {
+    /// Those up to a time, if there is one.
+    pub(crate) fn up_to(until_ms: Option<u64>) -> Self {
+        until_ms.map_or(Self::None, Self::Until)
+    }
+
+    /// The end of their period, which can be open.
+    fn period_end_ms(self) -> Option<u64> {
+        match self {
+            Self::None => None,
+            Self::Until(until_ms) => Some(until_ms),
+            Self::Any => Some(ALL_TIME.end),
+        }
+    }
 }
 
 /// What the sources have about the events with one id.
@@ -37,8 +54,8 @@ pub struct Records {
     /// Newest first.
     pub attempts: Vec<Attempt>,
     pub located: Option<LocatedEvent>,
-    /// The time up to which the store's log lacks rows, if it lacks any.
-    pub(crate) missing_until_ms: Option<u64>,
+    /// Which rows `attempts` may lack.
+    pub(crate) missing: MissingAttempts,
     /// What else the store says about their numbers: that they wait, or how they have ended.
     pub(crate) numbers: Vec<(PastEvent, Origin)>,
     /// The one in the dropped list.
@@ -56,13 +73,8 @@ impl Reader<'_> {
         attempts: Vec<Attempt>,
         missing: MissingAttempts,
     ) -> Result<Records> {
-        let missing_until_ms = match missing {
-            MissingAttempts::None => None,
-            MissingAttempts::Until(until_ms) => Some(until_ms),
-            MissingAttempts::Any => Some(ALL_TIME.end),
-        };
         let located = self.locate_at(endpoint, id, attempts.first().map_or(0, |last| last.seq)).await?;
-        let mut records = Records { attempts, missing_until_ms, ..self.payloads(endpoint, located).await? };
+        let mut records = Records { attempts, missing, ..self.payloads(endpoint, located).await? };
         self.complete(endpoint, id, &mut records).await?;
         Ok(records)
     }
@@ -97,7 +109,12 @@ impl Reader<'_> {
 impl Records {
     /// The state of the latest event with the id.
     pub fn state(&self) -> Option<EventState> {
-        self.archived.state.or_else(|| self.facts().of_latest(self.missing_until_ms)?.state)
+        self.archived.state.or_else(|| self.latest_fact()?.state)
+    }
+
+    /// The fact that decides the state of the latest event, unless the archive knows that state.
+    pub(crate) fn latest_fact(&self) -> Option<Fact> {
+        self.facts().of_latest(self.missing.period_end_ms())
     }
 
     pub(crate) fn facts(&self) -> FactsOfId {

@@ -80,19 +80,11 @@ impl Reader<'_> {
 
     /// Plans a replay from the sources that its filter names.
     pub async fn plan_from(&self, endpoint: &EndpointId, filter: &ReplayFilter) -> store::Result<ReplayPlan> {
-        let mut plan = if filter.archive {
-            ReplayPlan { filter: filter.clone(), since_ms: filter.since_ms, ..ReplayPlan::default() }
-        } else {
-            self.stored_plan(endpoint, filter, None).await?.plan
-        };
-        if let Some((archive, part)) = self.parts.archive.zip(filter.archived_part()) {
-            let counted = archive.count_replay(self.workspace, endpoint, &part).await?;
-            plan.events += counted.events;
-            // A replay skips a damaged file and goes on. So whatever the count lacks, it only makes the number an estimate.
-            plan.missing.add_if(!counted.lacks.is_empty(), Cause::NotSearched(Limit::Count));
-            plan.missing.add_gaps(archive.gaps(self.workspace, part.period()).await?, Cause::Gap);
+        if filter.archive {
+            return self.plan_from_archive(endpoint, filter).await;
         }
-        Ok(plan)
+        let stored = self.stored_plan(endpoint, filter, None).await?;
+        self.with_archived_part(endpoint, stored.plan).await
     }
 
     /// Says whether the archive has, or may have, events that a replay from the store lacks, or the reverse.
@@ -161,16 +153,38 @@ impl Reader<'_> {
         }
         let since_ms = filter.since_ms.unwrap_or(extent.since_ms);
         let filter = ReplayFilter { archive: true, since_ms: Some(since_ms), ..filter.clone() };
-        match within(time_max, self.plan_from(endpoint, &filter)).await {
+        match within(time_max, self.plan_from_archive(endpoint, &filter)).await {
             Ok(plan) => ArchiveReply::Plan(Box::new(ArchivedPlan { plan, begins_ms: extent.since_ms })),
             Err(error) => ArchiveReply::Unreadable(error),
         }
+    }
+
+    /// The plan for a filter that names the archive alone.
+    async fn plan_from_archive(&self, endpoint: &EndpointId, filter: &ReplayFilter) -> store::Result<ReplayPlan> {
+        let empty = ReplayPlan { filter: filter.clone(), since_ms: filter.since_ms, ..ReplayPlan::default() };
+        self.with_archived_part(endpoint, empty).await
+    }
+
+    /// Adds the events that a plan's filter takes from the archive, if it takes any.
+    async fn with_archived_part(&self, endpoint: &EndpointId, mut plan: ReplayPlan) -> store::Result<ReplayPlan> {
+        let Some((archive, part)) = self.parts.archive.zip(plan.filter.archived_part()) else { return Ok(plan) };
+        let counted = archive.count_replay(self.workspace, endpoint, &part).await?;
+        plan.events += counted.events;
+        // A replay skips a damaged file and goes on. So whatever the count lacks, it only makes the number an estimate.
+        plan.missing.add_if(!counted.lacks.is_empty(), Cause::NotSearched(Limit::Count));
+        plan.missing.add_gaps(archive.gaps(self.workspace, part.period()).await?, Cause::Gap);
+        Ok(plan)
     }
 }
 
 /// How many events a replay from the store would send, for a page that has read its [copies](Reader::stored_copies).
 pub fn count_among(copies: &[StoredCopy], filter: &ReplayFilter) -> u64 {
-    Selection::of(filter, copies, &[]).1
+    count_selected(filter, copies, &[])
+}
+
+fn count_selected(filter: &ReplayFilter, copies: &[StoredCopy], log: &[Attempt]) -> u64 {
+    let (_selection, events) = Selection::of(filter, copies, log);
+    events
 }
 
 fn is_of_dropped(filter: &ReplayFilter) -> bool {
@@ -190,8 +204,9 @@ impl StoredPlan {
         let since_ms = selected.map(|copy| copy.event.received_ms).min();
         let mut older = 0;
         if since_ms.zip(archive_begins_ms).is_some_and(|(since_ms, begins_ms)| since_ms < begins_ms) {
+            // With `archive_since_ms`, a filter matches only the copies that were received before that time.
             let of_older = ReplayFilter { archive_since_ms: archive_begins_ms, ..filter.clone() };
-            older = Selection::of(&of_older, copies, log).1;
+            older = count_selected(&of_older, copies, log);
         }
         let until = copies.last().map_or(0, |last| last.event.seq);
         let plan =

@@ -27,7 +27,7 @@ use crate::answer::ALL_TIME;
 use crate::event_log::set_state;
 use crate::merge::BySource;
 use crate::reader::{Archived, Kind, Question, Source, Stored};
-use crate::{Answer, Cause, Error, Events, Limit, Missing, Reader, Records};
+use crate::{Answer, Cause, Error, Events, Limit, Missing, MissingAttempts, Reader, Records};
 
 /// The number of a workspace's endpoints that are searched, and of the reads at the same time.
 const ENDPOINTS_MAX: usize = 100;
@@ -164,7 +164,7 @@ impl<'q> Source<Search<'q>> for Stored<'_> {
             for (id, records) in found.events {
                 let Some((event_type, at_ms)) = records.type_and_time() else { continue };
                 let mut delivery = Delivery { endpoint: endpoint.id.clone(), seq: 0, state: None };
-                set_state(&mut delivery, records.facts().of_latest(records.missing_until_ms));
+                set_state(&mut delivery, records.latest_fact());
                 let row = events.entry(id.clone()).or_insert_with(|| new_row(id, event_type, at_ms));
                 row.event.at_ms = row.event.at_ms.min(at_ms);
                 row.deliveries.push(delivery);
@@ -239,7 +239,7 @@ impl Stored<'_> {
             waiting.extend(parts.store.waiting_among(workspace, &endpoint.id, numbers).await?);
         }
         for (id, records) in &mut events {
-            records.missing_until_ms = log.missing.until_ms();
+            records.missing = MissingAttempts::up_to(log.missing.until_ms());
             records.add_waiting(&waiting);
             if search.event == Some(id) {
                 reader.complete(&endpoint.id, id, records).await?;

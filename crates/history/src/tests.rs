@@ -2,9 +2,11 @@
 
 mod filters;
 mod fixtures;
+mod installation;
 mod lost;
 mod merge;
 mod missing;
+mod planning;
 mod reach;
 mod reading;
 mod replay;

@@ -114,8 +114,10 @@ fn is_archive_better(stored: &StoredPlan, archived: &ArchivedPlan, circumstances
 
 /// The plan that sends the store's older events, and then those of the archive.
 fn join(stored: StoredPlan, archived: ArchivedPlan) -> ReplayPlan {
+    // `archive_since_ms` divides the period: events received before it come from the store, and the others from the archive.
+    let filter = ReplayFilter { archive_since_ms: Some(archived.begins_ms), ..stored.plan.filter };
     ReplayPlan {
-        filter: ReplayFilter { archive_since_ms: Some(archived.begins_ms), ..stored.plan.filter },
+        filter,
         events: stored.older + archived.plan.events,
         since_ms: stored.plan.since_ms,
         missing: archived.plan.missing,

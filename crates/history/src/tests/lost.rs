@@ -3,10 +3,13 @@
 use recadero_core::ids::{ContactHash, EventType};
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::records::Workspace;
 use recadero_core::store::replays::ReplayState::{Cancelled, Done, Running};
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
+use recadero_core::store::{Store, StoreError};
 
-use super::fixtures::{EXTENT, gap};
+use super::fixtures::{EXTENT, failure, gap};
+use super::installation::Installation;
 use crate::lost::Payloads;
 use crate::{Extent, Lost};
 
@@ -78,5 +81,29 @@ fn only_a_finished_replay_of_all_drops_of_the_period_from_the_archive_resends_th
         let replay = replay(state, filter);
         assert_eq!(lost.is_resent_by(&replay), expected, "{replay:?}");
         assert_eq!(lost.events_left(Some(&replay)) == 0, expected, "{replay:?}");
+    }
+}
+
+#[test]
+fn only_a_damaged_journal_leaves_open_whether_payloads_are_kept() {
+    assert!(matches!(Payloads::of(Ok(EXTENT)), Ok(Payloads::Kept(_))));
+    assert!(matches!(Payloads::of(Ok(Extent { has_payloads: false, ..EXTENT })), Ok(Payloads::NotKept)));
+    assert!(matches!(Payloads::of(Err(StoreError::Refused("damaged".to_owned()))), Ok(Payloads::Unknown)));
+    assert!(Payloads::of(Err(failure())).is_err());
+}
+
+#[tokio::test]
+async fn lost_events_are_archived_unless_their_workspace_deletes_payloads() {
+    let it = Installation::with_attempts(0).await;
+    let store: &dyn Store = &it.store;
+    // The store has not recorded when the first event was received.
+    let loss = Loss { since_ms: 0, last_ms: it.now_ms, ..lost(Payloads::NotKept).loss };
+    for (deletes_payloads, is_archived) in [(false, true), (true, false)] {
+        let mut workspace = Workspace::default();
+        workspace.retention.deletes_payloads = deletes_payloads;
+        store.put_workspace(&it.workspace, &workspace).await.unwrap();
+        let lost = Lost::read(store, &it.policy, &it.workspace, &it.endpoint, loss).await.unwrap();
+        assert_eq!(lost.is_archived, is_archived);
+        assert_eq!(lost.since_ms, it.endpoint.config.created_ms);
     }
 }
