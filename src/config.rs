@@ -205,6 +205,7 @@ impl ServeOptions {
                 archive: options.archive.policy(),
                 menu_path: menu_path.clone(),
                 mail_accent: options.console.console_accent.map(|accent| accent.readable()[0].clone()),
+                egress_addresses: options.deliveries.egress_addresses.clone(),
                 ..policy(options.rules, options.limits)?
             },
             archive: options.archive.archive_url,
@@ -434,6 +435,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         archive: None,
         menu_path: MenuPath::default(),
         mail_accent: None,
+        egress_addresses: Vec::new(),
         mail_server: MailServer::Present,
         limits: Limits {
             endpoints: limits.max_endpoints,

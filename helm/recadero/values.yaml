@@ -328,7 +328,7 @@ config:
   egress-proxy: ""
   # When a receiver cannot be reached, probe a few others that worked. If they fail too, postpone the attempt.
   egress-controls: true
-  # IP addresses or CIDRs that receivers see deliveries come from. The console only shows them.
+  # IP addresses or CIDRs that receivers see deliveries come from. They are only shown to owners.
   # @schema {$ref: "#/definitions/names"}
   egress-addresses: ""
   # Additional root certificates for deliveries. Path in the container: mount it with extraVolumes.

@@ -631,7 +631,7 @@ pub struct Deliveries {
     #[arg(long, env = "RECADERO_EGRESS_PROXY", hide_env_values = true, value_name = "URL")]
     #[arg(value_parser = EgressProxy::parse)]
     pub egress_proxy: Option<EgressProxy>,
-    /// IP addresses or CIDRs that receivers see deliveries come from; the console only shows them
+    /// IP addresses or CIDRs that receivers see deliveries come from; they are only shown to owners
     #[arg(long, env = "RECADERO_EGRESS_ADDRESSES", value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::address_or_network)]
     pub egress_addresses: Vec<String>,

@@ -16,6 +16,7 @@ pub(crate) mod missing;
 pub(crate) mod questions;
 pub(crate) mod quick_test;
 pub(crate) mod quota;
+mod siblings;
 pub(crate) mod speed_up;
 pub(crate) mod state;
 pub(crate) mod story;

@@ -3,7 +3,7 @@
 mod advice;
 mod quota_shares;
 
-pub use self::advice::{Advice, Findings};
+pub use self::advice::{Advice, Circumstances, Findings};
 pub use self::quota_shares::QuotaShares;
 use crate::attempts::attempt::{FailureReason, Outcome};
 use crate::clock::millis;

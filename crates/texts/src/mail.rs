@@ -138,7 +138,7 @@ texts! {
         }
         at_stake(events: &str, deadline: &str) {
             en: format!("Not delivered: {events}, kept until {deadline} if there is room."),
-            es: format!("Sin entregar: {events}. Plazo, si hay espacio: {deadline}."),
+            es: format!("Sin entregar: {events}. Los conservamos hasta el {deadline}, si hay espacio."),
         }
         event_is_held {
             en: "The webhook is set to keep an event whose last attempt fails, so that event is still first in line.",
@@ -240,17 +240,26 @@ texts! {
             es: "El webhook se acaba de habilitar. Al principio enviamos despacio para proteger tu servidor y después \
                  aceleramos automáticamente.",
         }
-        /// Follows the advice on the repair.
-        test { en: "Then open the webhook, and select Test.", es: "Después, abre el webhook y selecciona Probar." }
+        /// Follows the advice on the repair, with the label of the recommended button.
+        select(button: &str) {
+            en: format!("Then open the webhook, and select {button}."),
+            es: format!("Después, abre el webhook y selecciona {button}."),
+        }
+        leads_to_enable {
+            en: "That page then leads you to Enable, and the waiting events arrive in order.",
+            es: "Esa página te llevará hasta Habilitar, y los eventos en espera llegarán en orden.",
+        }
+        enable {
+            en: "Open the webhook, and select Enable. The waiting events arrive in order.",
+            es: "Abre el webhook y selecciona Habilitar. Los eventos en espera llegarán en orden.",
+        }
         dropped_after_test {
             en: "Once a test passes, that page offers the dropped events.",
             es: "Cuando la prueba funcione, esa página te ofrecerá los eventos descartados.",
         }
         test_and_enable {
-            en: "When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive \
-                 in order.",
-            es: "Cuando tu servidor esté listo, abre el webhook, selecciona Probar y después Habilitar. Los eventos en \
-                 espera llegarán en orden.",
+            en: "Then open the webhook, select Test, and then Enable. The waiting events arrive in order.",
+            es: "Después, abre el webhook, selecciona Probar y luego Habilitar. Los eventos en espera llegarán en orden.",
         }
         until_enabled {
             en: "The webhook gets no events until you enable it.",

@@ -1,9 +1,9 @@
 //! What is wrong with an endpoint and what to do next, for the console.
 
-use recadero_core::advice::next_step::Sending;
-use recadero_core::failures::{Advice, Findings};
+use recadero_core::failures::{Advice, Circumstances, Findings};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::{Attempt, Endpoint};
+use recadero_core::store::replays::ReplayState;
 
 use crate::{Service, UrlAccess};
 
@@ -31,13 +31,23 @@ impl Service {
         for (sibling, _) in findings.shares.iter_mut().flat_map(|shares| &mut shares.siblings) {
             access.mask(std::slice::from_mut(sibling));
         }
-        let mut advice = Advice::of(endpoint, findings, &self.policy);
+        Advice::of(endpoint, findings, self.circumstances(workspace, endpoint).await, &self.policy)
+    }
+
+    async fn circumstances(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Circumstances {
         let forecast = self.forecast(workspace, endpoint).await.unwrap_or_default();
         let lag = self.lag(workspace, endpoint, forecast).await;
-        advice.state.is_behind = lag.is_some_and(|lag| lag.is_lasting && !lag.remedies.is_empty());
-        if self.is_postponed(endpoint) {
-            advice.state.sending = Sending::OnHold;
+        let lost = self.lost(workspace, endpoint).await.unwrap_or_default();
+        let mut replay = None;
+        if lost.is_some() || endpoint.dropped.missed() > 0 {
+            replay = self.find_replay(workspace, &endpoint.id).await.unwrap_or_default();
         }
-        advice
+        let is_resent = lost.as_ref().zip(replay.as_ref()).is_some_and(|(lost, replay)| lost.is_resent_by(replay));
+        Circumstances {
+            is_behind: lag.is_some_and(|lag| lag.is_lasting && !lag.remedies.is_empty()),
+            is_our_outage: self.is_postponed(endpoint),
+            has_lost_events: lost.is_some_and(|lost| lost.is_archived) && !is_resent,
+            is_resending: replay.is_some_and(|replay| replay.state == ReplayState::Running),
+        }
     }
 }

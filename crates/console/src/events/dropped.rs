@@ -82,6 +82,8 @@ struct DroppedEvents {
     step: Option<NextStep>,
     /// What is wrong, if the webhook has to be repaired first.
     problem: Option<String>,
+    /// Says that the receiver probably has these events.
+    probably_has: Option<String>,
 }
 
 struct Row {
@@ -178,6 +180,7 @@ async fn list(
         may_resend,
         step: if page.may_write() { step } else { None },
         problem,
+        probably_has: advice.accepted_status.map(texts.repair.probably_has),
         texts,
         page,
     };

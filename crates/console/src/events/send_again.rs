@@ -25,6 +25,7 @@ use crate::access::form::FormData;
 use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show_as};
 use crate::texts::{Text, Texts};
+use crate::webhooks::correction::arrival_check;
 use crate::webhooks::questions::endpoint_path;
 use crate::webhooks::quick_test::Place;
 use crate::widgets::confirm::Question;
@@ -195,10 +196,10 @@ fn ask(
     }
     sentences.push(texts.replay.order.to_owned());
     sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
-    if selection.dropped != Some(false) {
-        sentences.extend(advice.accepted_status.map(texts.repair.probably_has));
-    }
-    let fails = advice.cause().is_some_and(|cause| cause.needs_repair());
+    let note =
+        if selection.dropped == Some(false) { None } else { advice.accepted_status.map(texts.repair.probably_has) };
+    let needs_repair = advice.cause().is_some_and(|cause| cause.needs_repair());
+    let fails = needs_repair && !advice.is_delivery_doubtful();
     let warning = match warning {
         Some(warning) if fails => Some(format!("{} {warning}", texts.repair.not_repaired)),
         None if fails => Some(texts.repair.not_repaired.to_owned()),
@@ -215,7 +216,9 @@ fn ask(
     let question = Question {
         title: title(plan.events),
         warning,
-        is_discouraged: fails,
+        check: arrival_check(texts, advice),
+        note,
+        is_discouraged: needs_repair,
         period: plan.filter.until_ms.map(|until_ms| (Timestamp(since_ms), Timestamp(until_ms))),
         effects: sentences,
         fields,

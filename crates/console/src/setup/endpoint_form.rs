@@ -19,6 +19,7 @@ use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::serve::changes::Change;
 use recadero_api::{Code, Errors, Problem, ProblemReason, Service};
 use recadero_core::advice::known_answers::is_unsupported_chat;
+use recadero_core::advice::next_step::NextStep;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::routing::conditions::Conditions;
 use recadero_core::settings::body_format::BodyFormat;
@@ -254,6 +255,9 @@ async fn edit(
         Err(problem) => Err(with_errors_of(problem, service.parse_patch(&patch))),
     };
     match changed {
+        Ok(_) if still_needs_other_url(&service, &page, &at).await => {
+            Ok(Flash::warning(page.texts.repair.same_url).redirect(&page, &format!("{}/test", endpoint_path(&at))))
+        }
         Ok(_) => Ok(Flash::success(page.texts.endpoint_form.saved).redirect(&page, &back)),
         Err(problem) if problem.status() == StatusCode::NOT_FOUND => Err(problem),
         Err(problem) => {
@@ -262,6 +266,13 @@ async fn edit(
             show_edit_form(&service, page, (&at, &back), fields, version, Some(problem)).await
         }
     }
+}
+
+/// Whether the overview would lead back to the form. That happens if the owner has changed nothing, perhaps because the URL
+/// works again, which only a test can show.
+async fn still_needs_other_url(service: &Service, page: &Page, at: &EndpointPath) -> bool {
+    let Ok(endpoint) = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await else { return false };
+    service.advice(page.url_access(), &at.workspace, &endpoint).await.next_step() == Some(NextStep::ChangeUrl)
 }
 
 /// The page that follows the form of an endpoint, below the console's path. A repair continues on the overview.

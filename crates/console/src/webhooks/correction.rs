@@ -8,7 +8,7 @@ use recadero_core::failures::Advice;
 use recadero_core::store::records::Endpoint;
 
 use crate::layout::page::Page;
-use crate::texts::Text;
+use crate::texts::{Text, Texts};
 
 /// A part of a page. It is empty if the advice has neither.
 #[derive(Template)]
@@ -30,15 +30,23 @@ impl HtmlSafe for Correction {}
 
 impl Correction {
     pub fn new(page: &Page, path: &str, endpoint: &Endpoint, advice: &Advice) -> Self {
-        let texts = &page.texts.repair;
         let has_addresses = !page.context.options.egress_addresses.is_empty();
         Self {
             page: page.clone(),
             path: path.to_owned(),
             step: if page.may_write() { advice.next_step() } else { None },
-            check: if advice.state.is_tested { texts.check_test } else { texts.check_events },
+            check: check(page.texts, advice),
             is_chat: endpoint.config.format.is_chat(),
             names_addresses: has_addresses && advice.cause().is_some_and(Cause::is_filter),
         }
     }
+}
+
+/// The warning above *Enable* and *Resend*, if the receiver's answer does not show that events arrive.
+pub fn arrival_check(texts: &Texts, advice: &Advice) -> Option<String> {
+    advice.is_delivery_doubtful().then(|| format!("{} {}", check(texts, advice), texts.repair.otherwise_lost))
+}
+
+fn check(texts: &Texts, advice: &Advice) -> Text {
+    if advice.state.is_tested { texts.repair.check_test } else { texts.repair.check_events }
 }

@@ -17,6 +17,8 @@ use crate::widgets::webhook_name::WebhookName;
 #[derive(Template)]
 #[template(path = "console/webhooks/diagnosis.html")]
 pub struct Diagnosis {
+    /// Names another webhook that had most of the failures, although this one may not work either.
+    sibling: Option<String>,
     /// What happened, and why.
     pub summary: String,
     /// What to do about it.
@@ -37,20 +39,27 @@ impl Diagnosis {
         }
         let texts = &page.texts.repair;
         let correction = Correction::new(page, path, endpoint, advice);
-        let mut diagnosis = Self { summary: String::new(), action: None, link: None, correction };
-        if let (Some((sibling, failures)), Some(shares)) = (advice.blamed_sibling(), &advice.shares) {
+        let mut diagnosis = Self { sibling: None, summary: String::new(), action: None, link: None, correction };
+        if let Some(shares) = &advice.shares
+            && let Some((sibling, failures)) = shares.main_sibling()
+        {
             let name = WebhookName::of(&sibling.config).text();
-            let endpoints_path = path.strip_suffix(endpoint.id.as_str()).unwrap_or(path);
-            diagnosis.summary = (texts.sibling)(&name, *failures, shares.own);
-            diagnosis.action = Some(texts.sibling_next.to_owned());
-            diagnosis.link = Some(((texts.open)(&name), format!("{endpoints_path}{}", sibling.id)));
-            return Some(diagnosis);
-        }
-        let summary = match &advice.latest {
-            Some((_, Cause::Delivered | Cause::WebPage)) if advice.state.is_tested && advice.state.has_failed => {
-                texts.passed
+            let sentence = (texts.sibling)(&name, *failures, shares.own);
+            if advice.blamed_sibling().is_some() {
+                let endpoints_path = path.strip_suffix(endpoint.id.as_str()).unwrap_or(path);
+                diagnosis.summary = sentence;
+                diagnosis.action = Some(texts.sibling_next.to_owned());
+                diagnosis.link = Some(((texts.open)(&name), format!("{endpoints_path}{}", sibling.id)));
+                return Some(diagnosis);
             }
-            Some((_, Cause::Delivered | Cause::WebPage)) => return None,
+            diagnosis.sibling = Some(sentence);
+        }
+        let follows_failure = advice.state.is_tested && advice.state.has_failed;
+        let summary = match &advice.latest {
+            Some((_, Cause::Delivered | Cause::WebPage)) if !follows_failure => return None,
+            Some((_, Cause::Delivered | Cause::WebPage)) if advice.state.has_changed => texts.changed_since_test,
+            Some((_, Cause::Delivered)) => texts.passed,
+            Some((_, Cause::WebPage)) => texts.web_page,
             Some((attempt, cause)) => {
                 let config = Some(&endpoint.config);
                 let explanation = Explanation::of_row(page.context.locale, &attempt.row, config, &service.policy)?;

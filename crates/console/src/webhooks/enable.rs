@@ -28,6 +28,7 @@ use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use tokio::time::{Instant, sleep};
 
 use super::actions::origin;
+use super::correction::arrival_check;
 use super::delay::Delay;
 use super::figures::{Figures, Undelivered};
 use super::questions::{self, endpoint_path, from_field};
@@ -95,17 +96,17 @@ async fn ask(
     };
     let mut effects = vec![effect.to_owned()];
     let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
-    if restorable > 0 {
-        effects.extend(advice.accepted_status.map(page.texts.repair.probably_has));
-    }
+    let note = if restorable > 0 { advice.accepted_status.map(page.texts.repair.probably_has) } else { None };
     effects.extend((dropped > restorable).then(|| (texts.not_restorable)(dropped - restorable)));
     effects.extend((endpoint.dropped.gone > 0).then(|| (texts.gone)(endpoint.dropped.gone)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
     let figures = Figures::new(page.texts, path, Undelivered::of(&endpoint, service.now_ms()));
     let test = QuickTest::new(&service, &page, &at, &endpoint, &advice, Place::Enable);
     let is_discouraged = test.is_some() && advice.next_step().is_some_and(NextStep::is_repair);
-    let fails = is_discouraged && advice.cause().is_some_and(Cause::needs_repair);
+    let fails = is_discouraged && advice.cause().is_some_and(Cause::needs_repair) && !advice.is_delivery_doubtful();
     let question = Question {
+        check: arrival_check(page.texts, &advice),
+        note,
         warning: fails.then(|| page.texts.repair.not_repaired.to_owned()),
         is_discouraged,
         title: title(&WebhookName::of(&endpoint.config).text()),

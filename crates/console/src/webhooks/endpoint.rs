@@ -13,11 +13,11 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::advice::next_step::Sending;
-use recadero_core::store::records::Endpoint;
 
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::live::{self, Live};
+use super::siblings::Siblings;
 use super::state::State as WebhookState;
 use crate::layout::page::{Page, show};
 use crate::setup::client_certificate::expiry;
@@ -26,10 +26,6 @@ use crate::setup::secret::Snippets;
 use crate::texts::{Text, Texts};
 use crate::widgets::panel::Panel;
 use crate::widgets::timestamp::Timestamp;
-use crate::widgets::webhook_name::WebhookName;
-
-/// The number of other disabled webhooks that are named.
-const SIBLINGS_MAX: usize = 5;
 
 #[derive(Template)]
 #[template(path = "console/webhooks/endpoint.html")]
@@ -40,8 +36,7 @@ struct EndpointPage {
     /// When the client certificate expires, if that is soon.
     certificate: Option<(Text, Timestamp)>,
     exclusions: Option<Exclusions>,
-    /// A sentence, and the names and paths of the first ones.
-    disabled_siblings: Option<(String, Vec<(String, String)>)>,
+    siblings: Vec<Siblings>,
     live: Live,
     /// Receivers that confirm the URL, while it has to be verified.
     snippets: Option<Snippets>,
@@ -63,9 +58,15 @@ async fn endpoint(
     let page = page.in_workspace(&service, &at.workspace).await?;
     let live = Live::find(&service, &page, &at.workspace, &endpoint).await?;
     let tab = EndpointTab::new(&page, &at, &endpoint, live.state, Tab::Overview);
+    // A message follows *Enable*, even if the failures were days ago.
+    let may_end_repair = live.has_recent_failures || page.context.flash.is_some();
+    let mut siblings = Vec::new();
+    if may_end_repair && endpoint.sending() == Sending::Enabled {
+        siblings = Siblings::find(&service, &page, &at).await;
+    }
     Ok(show(&EndpointPage {
         texts,
-        disabled_siblings: disabled_siblings(&service, &page, &at, &endpoint).await?,
+        siblings,
         panel: Panel::new(texts, &tab.path, &params),
         tab,
         certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), service.now_ms()),
@@ -78,28 +79,4 @@ async fn endpoint(
         snippets: endpoint.config.unverified.then(|| Snippets::new(texts, service.policy.signature.as_deref())),
         page,
     }))
-}
-
-/// The webhooks that failures have disabled, once this one is enabled: an outage often stops several. They are not in the
-/// part that is polled, because finding them reads all webhooks.
-async fn disabled_siblings(
-    service: &Service,
-    page: &Page,
-    at: &EndpointPath,
-    endpoint: &Endpoint,
-) -> Result<Option<(String, Vec<(String, String)>)>, Problem> {
-    if endpoint.sending() != Sending::Enabled {
-        return Ok(None);
-    }
-    let mut siblings = service.endpoints(page.url_access(), &at.workspace).await?;
-    siblings.retain(|sibling| sibling.sending() == Sending::DisabledByFailures);
-    if siblings.is_empty() {
-        return Ok(None);
-    }
-    let link = |sibling: &Endpoint| {
-        let path = format!("{}/workspaces/{}/endpoints/{}", page.base(), at.workspace, sibling.id);
-        (WebhookName::of(&sibling.config).text(), path)
-    };
-    let links = siblings.iter().take(SIBLINGS_MAX).map(link).collect();
-    Ok(Some(((page.texts.repair.others_disabled)(siblings.len()), links)))
 }

@@ -51,6 +51,8 @@ pub struct Live {
     texts: &'static Texts,
     path: String,
     pub state: State,
+    /// Whether an attempt has failed in the last 24 hours.
+    pub has_recent_failures: bool,
     story: Story,
     figures: Figures,
     delay: Option<Delay>,
@@ -146,6 +148,7 @@ impl Live {
         Ok(Self {
             texts,
             state,
+            has_recent_failures: hours.iter().any(|hour| hour.failed > 0),
             story,
             figures: figures.with_attempts(&hours),
             charts: has_attempts.then(|| [chart::attempts_per_hour(texts, &hours), chart::durations(texts, &hours)]),

@@ -34,13 +34,12 @@ pub struct LostNote {
 }
 
 impl Missing {
-    /// Tells the advice whether anything is left to resend.
     pub async fn find(
         service: &Service,
         page: &Page,
         at: &EndpointPath,
         endpoint: &Endpoint,
-        advice: &mut Advice,
+        advice: &Advice,
     ) -> Result<Self, Problem> {
         let lost = service.lost(&at.workspace, endpoint).await?;
         let mut missing = Self::default();
@@ -48,10 +47,7 @@ impl Missing {
             return Ok(missing);
         }
         let replay = service.find_replay(&at.workspace, &at.endpoint).await?;
-        let is_running = replay.as_ref().is_some_and(|replay| replay.state == ReplayState::Running);
         let is_resent = |lost: &Lost| replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay));
-        let has_lost = lost.as_ref().is_some_and(|lost| lost.is_archived && !is_resent(lost));
-        advice.state.has_missed_events = !is_running && (has_lost || endpoint.dropped.missed() > 0);
         let needs_repair = endpoint.disabled.is_some() || advice.next_step().is_some_and(NextStep::is_repair);
         let mut lost_since_ms = None;
         if let Some(lost) = lost {

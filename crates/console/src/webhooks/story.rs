@@ -6,6 +6,7 @@ use recadero_api::endpoints::health::{Health, HealthState};
 use recadero_api::request::path::EndpointPath;
 use recadero_api::workspace::audit_log::AuditFilter;
 use recadero_api::{Problem, Service};
+use recadero_core::advice::cause::Cause;
 use recadero_core::advice::known_answers::location;
 use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::attempt::Outcome;
@@ -16,6 +17,7 @@ use recadero_core::reporting::notice::DisableReason;
 use recadero_core::store::records::{Consequence, Disabled, Endpoint};
 use recadero_core::store::seek::Seek;
 
+use super::correction::arrival_check;
 use super::diagnosis::Diagnosis;
 use super::missing::Missing;
 use super::questions::waiting_limit;
@@ -51,6 +53,8 @@ pub struct Story {
     facts: Vec<String>,
     /// Times that belong to the state, and what they mean.
     times: Vec<(Text, Timestamp)>,
+    /// What the owner must check before *Enable* or *Resend*.
+    check: Option<String>,
     actions: Vec<Action>,
     quota: Option<ExceededQuota>,
     missing: Missing,
@@ -94,8 +98,8 @@ impl Story {
     ) -> Result<Self, Problem> {
         let path = endpoint_path(page, workspace, endpoint);
         let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
-        let mut advice = service.advice(page.url_access(), workspace, endpoint).await;
-        let missing = Missing::find(service, page, &at, endpoint, &mut advice).await?;
+        let advice = service.advice(page.url_access(), workspace, endpoint).await;
+        let missing = Missing::find(service, page, &at, endpoint, &advice).await?;
         let diagnosis = Diagnosis::of(service, page, &path, endpoint, &advice);
         let mut story = Self {
             texts: page.texts,
@@ -107,6 +111,7 @@ impl Story {
             diagnosis,
             facts: Vec::new(),
             times: Vec::new(),
+            check: None,
             actions: Vec::new(),
             quota: None,
             missing,
@@ -117,6 +122,9 @@ impl Story {
                 story.tell_disabled(service, page, workspace, endpoint, disabled, advice.shares.as_ref()).await?;
             }
             None => story.tell_enabled(service, page, &path, endpoint, &advice),
+        }
+        if matches!(story.step, Some(NextStep::Enable | NextStep::Resend)) {
+            story.check = arrival_check(page.texts, &advice);
         }
         if state == State::Excluding {
             let (texts, counts) = (&page.texts.exclusions, service.condition_counts(workspace, &endpoint.id).await?);
@@ -156,13 +164,18 @@ impl Story {
     fn tell_enabled(&mut self, service: &Service, page: &Page, path: &str, endpoint: &Endpoint, advice: &Advice) {
         let texts = &page.texts.overview;
         let missing = (texts.missing)(endpoint.dropped.missed());
+        let not_counted = (texts.not_counted)(endpoint.dropped.missed());
         let catching_up = (texts.catching_up)(endpoint.backlog_events);
         let has_backlog = endpoint.oldest_ms.is_some_and(|at_ms| at_ms + BACKLOG_AGE_MIN_MS < service.now_ms())
             || Health::of(endpoint, service).state == HealthState::Starting;
-        let has_failed_test = advice.state.is_tested && advice.cause().is_some_and(|cause| cause.needs_repair());
+        let needs_repair = advice.cause().is_some_and(Cause::needs_repair);
+        let is_swallowed = needs_repair && advice.is_delivery_doubtful() && advice.is_under_repair();
+        let has_failed_test = advice.state.is_tested && needs_repair;
         let has_passed_test = advice.state.is_tested
+            && !advice.state.has_changed
             && advice.latest.as_ref().is_some_and(|(test, _)| test.row.outcome == Outcome::Delivered);
         let (title, next) = match self.state {
+            _ if is_swallowed => (texts.swallowed, None),
             State::New | State::Healthy | State::Dropped if has_failed_test => (texts.test_failed, None),
             State::New if may_have_expired(service, endpoint) => (texts.quiet, Some(texts.new_next)),
             State::New => (texts.new, Some(texts.new_next)),
@@ -170,9 +183,13 @@ impl Story {
             State::Healthy if has_backlog => (catching_up.as_str(), None),
             State::Healthy => (texts.healthy, None),
             State::Dropped if self.lost_events() > 0 => (texts.missing_some, Some(texts.missing_next)),
+            State::Dropped if advice.accepted_status.is_some() => (not_counted.as_str(), Some(texts.not_counted_next)),
             State::Dropped => (missing.as_str(), Some(texts.missing_next)),
             State::Excluding => (page.texts.exclusions.title, None),
             State::Postponed => (texts.postponed, Some(texts.postponed_next)),
+            State::Retrying | State::Failing if has_passed_test && advice.is_delivery_doubtful() => {
+                (texts.web_page, None)
+            }
             State::Retrying | State::Failing if has_passed_test => (texts.test_passed, None),
             State::Retrying => (texts.retrying, None),
             State::Failing if endpoint.health.probe.is_some() => {
@@ -186,6 +203,9 @@ impl Story {
             State::Paused => (texts.paused, Some(texts.paused_next)),
         };
         title.clone_into(&mut self.title);
+        if endpoint.dropped.missed() > 0 {
+            self.facts.extend(advice.accepted_status.map(page.texts.repair.probably_has));
+        }
         self.facts.extend(next.map(str::to_owned));
         match (&endpoint.last_attempt, self.state) {
             (_, State::Behind) if self.failure.is_some() => self.add_next_attempt(service, endpoint.next_probe_ms),
@@ -198,7 +218,7 @@ impl Story {
             }
             _ => {}
         }
-        if has_failed_test {
+        if has_failed_test || is_swallowed {
             self.state = State::Failing;
         }
         match self.step {
@@ -246,6 +266,10 @@ impl Story {
         });
         match reason {
             DisableReason::Quota => {
+                // The diagnosis names a main sibling.
+                if shares.is_some_and(|shares| shares.is_partial && shares.main_sibling().is_none()) {
+                    self.facts.push(page.texts.repair.shared_quota.to_owned());
+                }
                 self.quota = Some(ExceededQuota::find(service, page, workspace, endpoint, at_ms, shares).await?);
             }
             DisableReason::Manual => {

@@ -145,9 +145,19 @@ async fn send(
     page.context.flash = Some(message);
     (event.id, event.body) = (sent.id.to_string(), indent(&String::from_utf8_lossy(&sent.body)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
-    let attempt = AttemptDetails::new(&service, &page, &path, &endpoint, Some(&sent), attempt, true);
+    let mut explanation = None;
+    if advice.cause().is_some_and(Cause::needs_repair) {
+        explanation = Explanation::of_row(page.context.locale, &attempt.row, Some(&endpoint.config), &service.policy);
+    }
+    let mut attempt = AttemptDetails::new(&service, &page, &path, &endpoint, Some(&sent), attempt, true);
+    // A test that counts as delivered can need one too.
+    attempt.explanation = attempt.explanation.or(explanation);
     let correction = Correction::new(&page, &path, &endpoint, &advice);
-    let continues_repair = matches!(advice.next_step(), Some(NextStep::Enable | NextStep::Resend));
+    let continues_repair = match advice.next_step() {
+        Some(NextStep::Enable | NextStep::Resend) => true,
+        Some(NextStep::Test) => endpoint.disabled.is_some(),
+        _ => false,
+    };
     show_event(&service, page, &at, &endpoint, event, Some(TestResult { attempt, correction, continues_repair })).await
 }
 
@@ -218,7 +228,11 @@ pub fn summary(page: &Page, service: &Service, endpoint: &Endpoint, row: &Attemp
         return Flash::failure((texts.test.failed)(&label, row.duration_ms));
     }
     let delivered = (texts.test.delivered)(row.duration_ms);
-    if config.cause_of(row, &service.policy) == Some(Cause::WebPage)
+    let cause = config.cause_of(row, &service.policy);
+    if cause.is_some_and(Cause::needs_repair) {
+        return Flash::warning(texts.repair.swallowed);
+    }
+    if cause == Some(Cause::WebPage)
         && let Some(doubt) = Explanation::of_row(page.context.locale, row, Some(config), &service.policy)
     {
         return Flash::warning([delivered, doubt.what, doubt.cause, doubt.action].join(" "));

@@ -28,6 +28,10 @@ pub struct Question {
     pub title: String,
     /// What speaks against it.
     pub warning: Option<String>,
+    /// What the user must check first.
+    pub check: Option<String>,
+    /// A fact that may change the user's choice.
+    pub note: Option<String>,
     /// The numbers of the events that it is about.
     pub figures: Option<Figures>,
     /// When those events were received.

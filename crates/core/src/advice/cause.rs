@@ -62,6 +62,8 @@ pub enum Cause {
     PrivateScript,
     /// Any other redirect.
     Redirect,
+    /// The same with a status that counts as delivered.
+    AcceptedRedirect,
     /// A proxy or a tunnel cannot reach the application.
     Gateway,
 
@@ -169,8 +171,7 @@ impl Cause {
     pub fn of(exchange: &Exchange<'_>, success: SuccessRule) -> Option<Self> {
         let reason = match exchange.outcome {
             Outcome::Skipped(_) => return None,
-            Outcome::Delivered if known_answers::is_successful_page(exchange) => return Some(Self::WebPage),
-            Outcome::Delivered => return Some(Self::Delivered),
+            Outcome::Delivered => return Some(Self::of_delivery(exchange)),
             Outcome::Failed(reason) => reason,
         };
         Some(match reason {
@@ -219,12 +220,27 @@ impl Cause {
         matches!(self, Self::FlowOff | Self::FlowSuspended | Self::FlowDeleted | Self::ChannelRevoked)
     }
 
+    /// A status that counts as delivered can still come from something that swallows events.
+    fn of_delivery(exchange: &Exchange<'_>) -> Self {
+        match known_answers::look_up(exchange) {
+            cause @ (Self::BotFilter | Self::TrialUrl) => cause,
+            // Without its target, a redirect may be that of a script that works.
+            Self::Redirect if known_answers::location(exchange.headers).is_some() => Self::AcceptedRedirect,
+            _ if known_answers::is_successful_page(exchange) => Self::WebPage,
+            _ => Self::Delivered,
+        }
+    }
+
     fn of_refused_status(exchange: &Exchange<'_>, success: SuccessRule) -> Self {
         let cause = known_answers::look_up(exchange);
         let is_accepted = exchange.status.is_some_and(|status| success.accepts(status));
-        // Accepting the status of these only hides that the events are lost.
-        let swallows_events = matches!(cause, Self::BotFilter | Self::PrivateScript | Self::OtherFormat);
-        if is_accepted && !swallows_events { Self::AcceptedSince } else { cause }
+        match cause {
+            _ if !is_accepted => cause,
+            // Accepting the status of these only hides that the events are lost.
+            Self::BotFilter | Self::PrivateScript | Self::OtherFormat => cause,
+            Self::Redirect if known_answers::location(exchange.headers).is_some() => Self::AcceptedRedirect,
+            _ => Self::AcceptedSince,
+        }
     }
 }
 

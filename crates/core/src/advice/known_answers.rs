@@ -1,7 +1,14 @@
 //! What is known about receivers: how each kind of answer is recognised, and its cause.
 //!
-//! The first row of [`TABLE`] that matches decides. To add one, add its [`Cause`], its sentences in `crates/texts` and a
-//! line in the tests of `cause`. Its next step is a test, unless `next_step` names another.
+//! The first row of [`TABLE`] that matches decides, so a new row goes above the general ones for its status. It needs a
+//! [`Cause`], that cause's sentences in both languages in `crates/texts`, and a line in the tests of `cause`. Its next step
+//! is a test, unless `next_step` names another.
+//!
+//! **Some causes change delivery,** and so does a new row that has one of them or hides one:
+//!
+//! - [`Cause::PrivateScript`] makes an accepted redirect fail.
+//! - Those that [close a channel](Cause::closes_channel) disable an endpoint with a chat format. Delivery finds them by the
+//!   status, the format and the body alone.
 //!
 //! Prefer a kind of answer to a brand. A web page is recognised by its body, because many frameworks call any text
 //! `text/html`. It never changes the cause of an error status: most servers have error pages.
@@ -10,7 +17,9 @@ use std::ops::RangeInclusive;
 
 use url::Url;
 
-use self::Sign::{Batch, Body, Channel, Header, Host, OtherFormat, Path, RedirectTo, ScriptSignIn, Split, WebPage};
+use self::Sign::{
+    Batch, Body, Channel, Header, Host, OtherFormat, Path, RedirectTo, ScriptSignIn, Split, WebPage, WholeBody,
+};
 use super::cause::{Cause, Exchange, Sent};
 use crate::settings::body_format::{BodyFormat, is_in_domains};
 
@@ -20,6 +29,9 @@ const LOCATION: &str = "location";
 
 /// Power Automate's code for a flow that does not run. The message names the flow's state.
 const FLOW_NOT_ENABLED: Sign = Body("WorkflowTriggerIsNotEnabled");
+
+/// The URL with which n8n's editor waits for a single call.
+const TRIAL_PATH: Sign = Path("/webhook-test/");
 
 const ANY: RangeInclusive<u16> = 0..=999;
 const SUCCESS: RangeInclusive<u16> = 200..=299;
@@ -40,7 +52,8 @@ const TABLE: &[(RangeInclusive<u16>, &[Sign], Cause)] = &[
     (302..=302, &[RedirectTo("script.googleusercontent.com")], Cause::ScriptOutput),
     // n8n
     (404..=404, &[Body("not registered for POST")],            Cause::WorkflowMethod),
-    (404..=404, &[Path("/webhook-test/")],                     Cause::TrialUrl),
+    (404..=404, &[TRIAL_PATH],                                 Cause::TrialUrl),
+    (200..=200, &[TRIAL_PATH, Body("Workflow was started")],   Cause::TrialUrl),
     (404..=404, &[Body("webhook"), Body("is not registered")], Cause::WorkflowInactive),
     // Power Automate and Logic Apps, which also run the workflows of Teams
     (400..=400, &[FLOW_NOT_ENABLED, Body("Deleted")],          Cause::FlowDeleted),
@@ -48,8 +61,8 @@ const TABLE: &[(RangeInclusive<u16>, &[Sign], Cause)] = &[
     (400..=400, &[FLOW_NOT_ENABLED],                           Cause::FlowOff),
     // Chat services
     (400..=499, &[Host(GOOGLE_CHAT)],                          Cause::UnsupportedChat),
-    (400..=400, &[Channel, Body("invalid_token")],             Cause::ChannelRevoked),
-    (403..=403, &[Channel, Body("invalid_token")],             Cause::ChannelRevoked),
+    (400..=400, &[Channel, WholeBody("invalid_token")],        Cause::ChannelRevoked),
+    (403..=403, &[Channel, WholeBody("invalid_token")],        Cause::ChannelRevoked),
     (401..=403, &[Channel],                                    Cause::ChannelDenied),
     (404..=404, &[Channel],                                    Cause::ChannelGone),
     (410..=410, &[Channel],                                    Cause::ChannelGone),
@@ -96,6 +109,8 @@ enum Sign {
     ScriptSignIn,
     /// Its body contains this text.
     Body(&'static str),
+    /// Its body is this text.
+    WholeBody(&'static str),
     /// Its body is a web page.
     WebPage,
     /// The URL is in this domain.
@@ -112,7 +127,7 @@ enum Sign {
     Split,
 }
 
-/// The cause of a status that did not count as delivered.
+/// The cause of an answer, as if its status did not count as delivered.
 pub fn look_up(exchange: &Exchange<'_>) -> Cause {
     let status = exchange.status.unwrap_or_default();
     for (statuses, signs, cause) in TABLE {
@@ -151,6 +166,7 @@ impl Sign {
             RedirectTo(domain) => location(exchange.headers).is_some_and(|target| is_in_domains(target, &[domain])),
             ScriptSignIn => location(exchange.headers).is_some_and(|target| is_script_sign_in(exchange.url, target)),
             Body(text) => exchange.body.contains(text),
+            WholeBody(text) => exchange.body.trim() == text,
             WebPage => is_web_page(exchange.body),
             Host(domain) => is_in_domains(exchange.url, &[domain]),
             Path(part) => Url::parse(exchange.url).is_ok_and(|url| url.path().contains(part)),

@@ -64,7 +64,7 @@ pub struct EndpointState {
     pub is_behind: bool,
     /// Whether there are dropped or lost events to resend.
     pub has_missed_events: bool,
-    /// Whether the error quota has disabled it mostly for the failures of another endpoint.
+    /// Whether the error quota has disabled it mostly for the failures of another endpoint, while it delivered events.
     pub is_bystander: bool,
 }
 
@@ -72,15 +72,18 @@ impl NextStep {
     /// `cause` is `None` if nothing is known about the current URL. Returns `None` if there is nothing to do.
     pub fn of(cause: Option<Cause>, state: &EndpointState) -> Option<Self> {
         let failure = cause.filter(|cause| cause.needs_repair());
+        // Accepting a status is itself a change, and needs no further test.
+        let is_test_outdated = state.is_tested && state.has_changed && cause != Some(Cause::AcceptedSince);
         match (state.sending, failure) {
             (Sending::OnHold, _) => None,
             (Sending::Unverified, _) => Some(state.expected_format.map_or(Self::Enable, Self::ChangeFormat)),
             (_, Some(failure)) => Some(Self::after_failure(failure, state)),
-            (_, None) if cause.is_none() && state.has_failed => Some(Self::Test),
+            (_, None) if state.has_failed && (cause.is_none() || is_test_outdated) => Some(Self::Test),
             (Sending::DisabledManually, None) => Some(Self::Enable),
             (Sending::DisabledByFailures, None) => {
                 // A delivery in another lane, just as the endpoint was disabled, proves nothing.
-                let is_repaired = cause == Some(Cause::AcceptedSince) || (cause.is_some() && state.is_tested);
+                let has_passed_test = cause.is_some() && state.is_tested && !state.has_changed;
+                let is_repaired = cause == Some(Cause::AcceptedSince) || has_passed_test;
                 Some(if is_repaired { Self::Enable } else { Self::Test })
             }
             (Sending::Enabled, None) if state.is_behind => Some(Self::SpeedUp),
@@ -157,7 +160,16 @@ mod tests {
             (Some(Cause::Delivered), manual, Some(Enable)),
             (Some(Cause::Delivered), disabled, Some(Test)),
             (Some(Cause::Delivered), tested, Some(Enable)),
+            (Some(Cause::Delivered), EndpointState { has_changed: true, ..tested }, Some(Test)),
+            (
+                Some(Cause::Delivered),
+                EndpointState { has_changed: true, sending: Sending::Enabled, ..tested },
+                Some(Test),
+            ),
+            (Some(Cause::AcceptedSince), EndpointState { has_changed: true, ..tested }, Some(Enable)),
             (Some(Cause::AcceptedSince), disabled, Some(Enable)),
+            (Some(Cause::AcceptedRedirect), tested, Some(Test)),
+            (Some(Cause::TrialUrl), tested, Some(ChangeUrl)),
             (Some(Cause::Gateway), missing, Some(Test)),
             (Some(Cause::Gateway), behind, Some(Test)),
             (Some(Cause::Gateway), manual, Some(Test)),

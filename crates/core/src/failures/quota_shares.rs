@@ -5,16 +5,21 @@
 use std::cmp::Reverse;
 
 use super::recent_failures;
+use crate::attempts::attempt::Outcome;
+use crate::clock::millis;
 use crate::ids::{EndpointId, WorkspaceId};
 use crate::reporting::notice::DisableReason;
 use crate::settings::policy::{Policy, QuotaScope};
-use crate::store::records::Endpoint;
+use crate::store::records::{Attempt, Endpoint};
 use crate::store::{Result, Store};
 
 /// The number of other endpoints whose logs are read.
 const SIBLINGS_MAX: usize = 20;
 
-/// An endpoint is a bystander if another has failed at least this many times as often.
+/// The number of its newest rows among which a delivery is looked for.
+const RECENT_ROWS: usize = 100;
+
+/// An endpoint can be a bystander if another has failed at least this many times as often.
 const BYSTANDER_FACTOR: u32 = 4;
 
 /// The failures that the logs still have. The numbers add up to at most the quota's limit plus one.
@@ -26,6 +31,10 @@ pub struct QuotaShares {
     pub siblings: Vec<(Endpoint, u32)>,
     /// Those of endpoints that were deleted, or whose logs were not read.
     pub others: u32,
+    /// Whether its own failures alone are too few to exceed the quota.
+    pub is_partial: bool,
+    /// Whether it has delivered an event in the quota's window. This is only read if there is a main sibling.
+    pub has_delivered: bool,
 }
 
 impl QuotaShares {
@@ -49,8 +58,8 @@ impl QuotaShares {
         if own == 0 {
             return Ok(None);
         }
-        let mut shares = Self { own, siblings: Vec::new(), others: 0 };
-        if own == total {
+        let mut shares = Self { own, siblings: Vec::new(), others: 0, is_partial: own < total, has_delivered: false };
+        if !shares.is_partial {
             return Ok(Some(shares));
         }
         let ids = sibling_ids(store, workspace, &endpoint.id).await?;
@@ -74,7 +83,18 @@ impl QuotaShares {
         if !shares.siblings.is_empty() || ids.len() > SIBLINGS_MAX {
             shares.others = remaining;
         }
+        if shares.main_sibling().is_some() {
+            let since_ms = disabled.at_ms.saturating_sub(millis(policy.quota.window));
+            let rows = store.attempts(workspace, &endpoint.id, None, RECENT_ROWS).await?;
+            let is_delivery = |attempt: &Attempt| attempt.row.outcome == Outcome::Delivered && !attempt.is_test();
+            shares.has_delivered = rows.iter().any(|attempt| is_delivery(attempt) && attempt.at_ms > since_ms);
+        }
         Ok(Some(shares))
+    }
+
+    /// The main sibling, if this endpoint probably works.
+    pub fn blamed_sibling(&self) -> Option<&(Endpoint, u32)> {
+        if self.has_delivered { self.main_sibling() } else { None }
     }
 
     /// The other endpoint that had most of the failures, with their number.

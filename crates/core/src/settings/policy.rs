@@ -65,6 +65,9 @@ pub struct Policy {
     /// The colour of links and buttons in e-mails, as `#rrggbb`. White text on it must be readable.
     #[doc(hidden)]
     pub mail_accent: Option<String>,
+    /// The addresses that e-mails tell owners to let through a firewall.
+    #[doc(hidden)]
+    pub egress_addresses: Vec<String>,
     /// Whether e-mails are sent, as far as this process knows.
     #[doc(hidden)]
     pub mail_server: MailServer,
@@ -286,6 +289,7 @@ impl Default for Policy {
             recover_by_default: false,
             menu_path: MenuPath::default(),
             mail_accent: None,
+            egress_addresses: Vec::new(),
             mail_server: MailServer::Present,
         }
     }

@@ -9,7 +9,7 @@ use crate::attempts::attempt::{FinishedAttempt, Outcome};
 use crate::clock::millis;
 use crate::parsing::masking::mask_response;
 use crate::store::lease::Lease;
-use crate::store::records::AttemptRow;
+use crate::store::records::{AttemptRow, Config};
 
 /// The row for the event of a lease, as the endpoint's owner may see it.
 ///
@@ -25,11 +25,8 @@ pub fn attempt_row(
         Some((outcome, attempted)) => (*outcome, Some(attempted.as_ref())),
         None => (outcome, None),
     };
-    // Everyone who can read the log sees the response, and an error page can repeat the URL of a channel.
-    let channel = if lease.config.format.is_chat() { Url::parse(&lease.config.url).ok() } else { None };
-    let masked = |text: &str| channel.as_ref().map_or_else(|| text.to_owned(), |url| mask_response(text, url));
     let response_headers = match (outcome, attempted) {
-        (Outcome::Failed(_), Some(attempted)) => masked(&attempted.response_headers),
+        (Outcome::Failed(_), Some(attempted)) => masked(&lease.config, &attempted.response_headers),
         _ => String::new(),
     };
     let signed_ms = millis(signed_at);
@@ -41,7 +38,7 @@ pub fn attempt_row(
         duration_ms: attempted.map_or(0, |attempted| millis(attempted.duration)),
         outcome,
         status: attempted.and_then(FinishedAttempt::status),
-        excerpt: attempted.map(|attempted| masked(attempted.excerpt())).unwrap_or_default(),
+        excerpt: attempted.map(|attempted| masked(&lease.config, attempted.excerpt())).unwrap_or_default(),
         detail: attempted.map(FinishedAttempt::detail).unwrap_or_default(),
         remarks: attempted.map(|attempted| attempted.transport.remarks.clone()).unwrap_or_default(),
         response_headers,
@@ -55,4 +52,22 @@ pub fn attempt_row(
         kept_whole: false,
         applied: None,
     }
+}
+
+/// The row of a test event. It keeps the headers even if it was delivered, because they can show that a bot filter or a
+/// sign-in has answered.
+pub(super) fn test_row(
+    lease: &Lease,
+    outcome: Outcome,
+    attempted: &FinishedAttempt,
+    signed_at: Duration,
+) -> AttemptRow {
+    let response_headers = masked(&lease.config, &attempted.response_headers);
+    AttemptRow { response_headers, ..attempt_row(lease, outcome, Some(attempted), signed_at) }
+}
+
+/// Everyone who can read the log sees the response, and an error page can repeat the URL of a channel.
+fn masked(config: &Config, text: &str) -> String {
+    let channel = if config.format.is_chat() { Url::parse(&config.url).ok() } else { None };
+    channel.map_or_else(|| text.to_owned(), |url| mask_response(text, &url))
 }

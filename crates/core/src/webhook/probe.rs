@@ -10,8 +10,9 @@ use http::{HeaderName, HeaderValue};
 
 use super::batch::Batch;
 use super::header_names::X_WEBHOOK_TEST;
+use super::log_row::test_row;
 use super::prepared_endpoints::Purpose;
-use super::{PreparedEndpoints, Sender, attempt_row};
+use super::{PreparedEndpoints, Sender};
 use crate::attempts::attempt::{Outcome, Postponed, SuccessRule};
 use crate::ids::LaneId;
 use crate::store::lease::{Lease, Pool, ReadAhead, Token};
@@ -59,7 +60,7 @@ pub async fn probe_with(
         let (event_id, detail) = (&lease.event.id, attempted.detail());
         tracing::info!(%workspace, %endpoint, %event_id, %reason, detail, "test event failed");
     }
-    Ok(AttemptRow { batch: batch.map(|batch| batch.label), ..attempt_row(&lease, outcome, Some(&attempted), at) })
+    Ok(AttemptRow { batch: batch.map(|batch| batch.label), ..test_row(&lease, outcome, &attempted, at) })
 }
 
 /// The header that marks a test event. A custom header with its name replaces it, like any header that is not reserved.

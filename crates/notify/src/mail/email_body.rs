@@ -153,17 +153,21 @@ impl View {
         let step = advice.and_then(|advice| advice.next_step());
         let failure = what_to_do.as_ref().and_then(WhatToDo::failure);
         let config = endpoint.map(|endpoint| &endpoint.config);
-        let explanation = failure.and_then(|failure| Explanation::of_failure(locale, &failure.row, config, policy));
+        let explanation = failure.and_then(|failure| Explanation::of_row(locale, &failure.row, config, policy));
         let sibling = advice.and_then(|advice| {
             let (sibling, failures) = advice.blamed_sibling()?;
             Some((Texts::of(locale).repair.sibling)(&name(sibling), *failures, advice.shares.as_ref()?.own))
         });
-        let mut sentences = Vec::from_iter(explanation.as_ref().map(|explanation| explanation.action.as_str()));
+        let failure_cause = failure.zip(config).and_then(|(failure, config)| config.cause_of(&failure.row, policy));
+        let mut sentences = Vec::from_iter(explanation.as_ref().map(|explanation| explanation.action.clone()));
+        if failure_cause.is_some_and(Cause::is_filter) && !policy.egress_addresses.is_empty() {
+            let addresses = policy.egress_addresses.join(", ");
+            sentences.push(format!("{} {addresses}.", Texts::of(locale).repair.allow_addresses));
+        }
         sentences.extend(what_to_do.iter().flat_map(|what_to_do| what_to_do.sentences(Texts::of(locale))));
         let (button, below) = what_to_do.as_ref().map_or(("", ""), |what_to_do| what_to_do.button(Texts::of(locale)));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
         let asks_to_enable = button == texts.enable_button;
-        let failure_cause = failure.zip(config).and_then(|(failure, config)| config.cause_of(&failure.row, policy));
         let is_refused = matches!(failure_cause, Some(Cause::Unauthorized | Cause::Forbidden));
         let last = facts.last.as_ref();
         let cause = |cause| locale.failure_cause(cause, policy.timeout);

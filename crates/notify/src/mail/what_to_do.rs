@@ -1,8 +1,8 @@
 //! Puts an endpoint's [`Advice`] into the words of an e-mail: its button, and the sentences that say what to do.
 
-use recadero_core::advice::next_step::{NextStep, Sending};
+use recadero_core::advice::next_step::NextStep;
 use recadero_core::clock::millis;
-use recadero_core::failures::Advice;
+use recadero_core::failures::{Advice, Circumstances};
 use recadero_core::reporting::delay_warnings::LONG_DELAY_MS;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::{Attempt, Endpoint};
@@ -24,13 +24,15 @@ impl<'a> WhatToDo<'a> {
     /// `None` if the endpoint has been deleted.
     pub fn of(occasion: Occasion, facts: &'a Facts, lost: Lost, policy: &Policy) -> Option<Self> {
         let endpoint = facts.endpoint.as_ref()?;
-        let mut advice = Advice::of(endpoint, facts.findings.clone(), policy);
         let is_long = catching_up::delay(facts).is_some_and(|delay| millis(delay) > LONG_DELAY_MS);
-        advice.state.is_behind = catching_up::remedy(facts).is_some() && (occasion.is_about_backlog() || is_long);
-        advice.state.has_missed_events |= lost.events > 0 && lost.is_archived;
-        if facts.is_our_outage && advice.state.sending == Sending::Enabled {
-            advice.state.sending = Sending::OnHold;
-        }
+        let circumstances = Circumstances {
+            is_behind: catching_up::remedy(facts).is_some() && (occasion.is_about_backlog() || is_long),
+            is_our_outage: facts.is_our_outage,
+            has_lost_events: lost.events > 0 && lost.is_archived,
+            // An e-mail is read later, when a replay has ended.
+            is_resending: false,
+        };
+        let advice = Advice::of(endpoint, facts.findings.clone(), circumstances, policy);
         Some(Self { advice, occasion, facts, endpoint, lost })
     }
 
@@ -66,63 +68,85 @@ impl<'a> WhatToDo<'a> {
     }
 
     /// The sentences that follow the remedy of the failure, if the e-mail explains one.
-    pub fn sentences(&self, all_texts: &Texts) -> Vec<Text> {
+    pub fn sentences(&self, all_texts: &Texts) -> Vec<String> {
         let texts = &all_texts.mail;
         if self.occasion == Occasion::Certificate {
-            return vec![texts.replace_certificate];
+            return vec![texts.replace_certificate.to_owned()];
         }
         let mut sentences = Vec::new();
+        let mut say = |sentence: &str| sentences.push(sentence.to_owned());
         if self.advice.blamed_sibling().is_some() {
-            sentences.push(all_texts.repair.sibling_next);
+            say(all_texts.repair.sibling_next);
         }
         match self.advice.next_step() {
-            _ if self.endpoint.disabled.is_some() => self.add_enabling(all_texts, &mut sentences),
+            _ if self.endpoint.disabled.is_some() => self.say_enabling(all_texts, &mut say),
             Some(step) if step.is_repair() && self.advice.is_under_repair() => {
-                sentences.push(texts.test);
+                say(&(texts.select)(&self.label(all_texts, step)));
                 if self.endpoint.dropped.missed() > 0 {
-                    sentences.push(texts.dropped_after_test);
+                    say(texts.dropped_after_test);
                 }
             }
-            Some(NextStep::SpeedUp) => sentences.extend(catching_up::advice(all_texts, self.facts)),
             step => {
-                if self.occasion.is_about_backlog() {
-                    sentences.extend(catching_up::advice(all_texts, self.facts));
+                let is_about_backlog = step == Some(NextStep::SpeedUp) || self.occasion.is_about_backlog();
+                if is_about_backlog && let Some(sentence) = catching_up::advice(all_texts, self.facts) {
+                    say(sentence);
                 }
                 if step == Some(NextStep::Resend) && self.endpoint.dropped.missed() > 0 {
-                    sentences.push(texts.resend_dropped);
+                    say(texts.resend_dropped);
                 }
             }
         }
         if self.tells_of_loss() {
-            sentences.push(if self.lost.is_archived { texts.resend_lost } else { texts.fetch_gone });
+            say(if self.lost.is_archived { texts.resend_lost } else { texts.fetch_gone });
             if self.lost.is_archive_incomplete {
-                sentences.push(texts.history_incomplete);
+                say(texts.history_incomplete);
             }
         }
         if sentences.is_empty() && self.failure().is_none() && !self.endpoint.paused {
-            sentences.push(texts.nothing_to_do);
+            sentences.push(texts.nothing_to_do.to_owned());
         }
         sentences
     }
 
-    fn add_enabling(&self, all_texts: &Texts, sentences: &mut Vec<Text>) {
+    fn say_enabling(&self, all_texts: &Texts, say: &mut impl FnMut(&str)) {
         let texts = &all_texts.mail;
-        if self.occasion == Occasion::Manual {
-            sentences.push(texts.enable_if_unintended);
-        } else {
-            if self.advice.cause().is_none() {
-                sentences.push(texts.answer_in_time);
+        match self.advice.next_step() {
+            _ if self.occasion == Occasion::Manual => say(texts.enable_if_unintended),
+            Some(NextStep::Enable) if self.advice.cause().is_some() => say(texts.enable),
+            Some(step) if step.is_repair() && step != NextStep::Test => {
+                say(&(texts.select)(&self.label(all_texts, step)));
+                say(texts.leads_to_enable);
             }
-            sentences.push(texts.test_and_enable);
+            _ => {
+                if self.advice.cause().is_none() {
+                    say(texts.answer_in_time);
+                }
+                say(texts.test_and_enable);
+            }
         }
         if self.endpoint.dropped.missed() > 0 {
-            sentences.push(texts.with_dropped);
+            say(texts.with_dropped);
         }
         if self.occasion != Occasion::Manual {
-            sentences.push(if self.endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.until_enabled });
+            say(if self.endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.until_enabled });
         }
         if self.occasion == Occasion::Exhausted {
-            sentences.push(texts.or_skip);
+            say(texts.or_skip);
+        }
+    }
+
+    /// The label that the console's button has for a step.
+    fn label(&self, texts: &Texts, step: NextStep) -> String {
+        match step {
+            NextStep::Test => texts.webhooks.test.to_owned(),
+            NextStep::ChangeUrl if self.endpoint.config.format.is_chat() => texts.chat.change_url.to_owned(),
+            NextStep::ChangeUrl => texts.repair.change_url.to_owned(),
+            NextStep::AcceptStatus(status) => (texts.repair.accept)(status),
+            NextStep::ChangeFormat(format) => (texts.chat.offer)(format.label()),
+            NextStep::SetRate => texts.repair.set_rate.to_owned(),
+            NextStep::SpeedUp => texts.speed_up.title.to_owned(),
+            NextStep::Enable => texts.actions.enable.to_owned(),
+            NextStep::Resend => texts.actions.resend.to_owned(),
         }
     }
 

@@ -16,6 +16,8 @@ texts! {
         }
         quiet { en: "No recent events", es: "Sin eventos recientes" }
         test_passed { en: "Your server answers again", es: "Tu servidor vuelve a responder" }
+        web_page { en: "A web page answered the test", es: "Una página web respondió a la prueba" }
+        swallowed { en: "Your events probably do not arrive", es: "Es probable que tus eventos no lleguen" }
         test_failed { en: "The last test failed", es: "La última prueba ha fallado" }
         send_test { en: "Send a test", es: "Enviar una prueba" }
         healthy { en: "Events are being delivered", es: "Los eventos se entregan con normalidad" }
@@ -35,14 +37,25 @@ texts! {
             en: "New events are sent as usual. Resend the dropped ones before they expire.",
             es: "Los eventos nuevos se envían con normalidad. Reenvía los descartados antes de que caduquen.",
         }
+        /// In place of `missing`, if the status of these events counts as delivered now.
+        not_counted(dropped: u64) {
+            en: format!("{} did not count as delivered", En.events(dropped)),
+            es: format!("No contamos la entrega de {}", Es.events(dropped)),
+        }
+        not_counted_next {
+            en: "New events are sent as usual. Resend the dropped ones only if your server lacks some.",
+            es: "Los eventos nuevos se envían con normalidad. Reenvía los descartados solo si a tu servidor le falta \
+                 alguno.",
+        }
         /// Follows the number of lost events.
         lost_archived {
             en: "They exceeded a limit before your server got them. Resend them if you have not done so yet.",
             es: "Superaron un límite antes de llegar a tu servidor. Reenvíalos si aún no lo has hecho.",
         }
         lost_until_repair {
-            en: "They are in the event history. The overview offers them once the webhook works.",
-            es: "Están en el historial de eventos. El resumen te los ofrecerá cuando el webhook funcione.",
+            en: "They are in the event history. You can resend them here once the webhook is enabled and works.",
+            es: "Están en el historial de eventos. Podrás reenviarlos aquí cuando el webhook esté habilitado y \
+                 funcione.",
         }
         lost_resent {
             en: "Those in the event history have been resent.",
@@ -147,6 +160,35 @@ texts! {
             en: "The settings have changed since the last failure. Test whether that has helped.",
             es: "Los ajustes han cambiado desde el último fallo. Haz una prueba para ver si ha servido.",
         }
+        changed_since_test {
+            en: "The settings have changed since the last test. Test again.",
+            es: "Los ajustes han cambiado desde la última prueba. Vuelve a probar.",
+        }
+        web_page {
+            en: "We cannot tell whether this is solved: a working script and a sign-in page can answer alike.",
+            es: "No podemos saber si está resuelto: un script que funciona y un inicio de sesión pueden responder igual.",
+        }
+        /// The result of a test that something in front of the receiver has answered with an accepted status.
+        swallowed {
+            en: "The test counts as delivered, but your events would probably be lost.",
+            es: "La prueba cuenta como entregada, pero es probable que tus eventos se pierdan.",
+        }
+        same_url {
+            en: "The URL has not changed. Test whether it works again.",
+            es: "La URL no ha cambiado. Haz una prueba para ver si vuelve a funcionar.",
+        }
+        shared_quota {
+            en: "Your webhooks share one error quota, so the failures of others count too, even if you have deleted them.",
+            es: "Tus webhooks comparten la cuota de errores, así que también cuentan los fallos de los demás, aunque los \
+                 hayas eliminado.",
+        }
+        /// Followed by the name of a webhook that has these failures of those that the quota allows.
+        quota_in_use(failures: u32, limit: u32) {
+            en: format!("Another webhook has used {failures} of the {limit} failures that your webhooks share. Repair or \
+                         disable it, or a few failures can disable this one:"),
+            es: format!("Otro webhook ha usado {failures} de los {limit} fallos que comparten tus webhooks. Repáralo o \
+                         deshabilítalo, o unos pocos fallos podrían deshabilitar este:"),
+        }
         expired {
             en: "The log no longer has the failed attempts. Test whether your server works.",
             es: "El registro ya no conserva los intentos fallidos. Haz una prueba para ver si tu servidor funciona.",
@@ -177,6 +219,8 @@ texts! {
             en: "If not, do not select this button: events would be lost without a warning.",
             es: "Si no, no selecciones este botón: perderías eventos sin ningún aviso.",
         }
+        /// Follows one of the checks above *Enable* and *Resend*.
+        otherwise_lost { en: "Otherwise the events would be lost.", es: "De lo contrario, los eventos se perderían." }
         probably_has(status: u16) {
             en: format!("Your server probably already has the events to which it answered {status}, and may store them again."),
             es: format!("Es probable que tu servidor ya tenga los eventos a los que respondió {status} y puede guardarlos \

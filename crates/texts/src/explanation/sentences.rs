@@ -39,14 +39,14 @@ texts! {
                 Cause::WebPage => {
                     en: [
                         "A web page answered {status}, which counts as delivered.",
-                        "Some scripts do that. So does a site that shows its home page at any unknown URL, such as \
-                         WordPress with plain permalinks.",
+                        "Some scripts do that. So does a sign-in page, a captcha, or the home page of WordPress with \
+                         plain permalinks.",
                         "Check that the event has arrived. If it has not, correct the URL.",
                     ],
                     es: [
                         "Respondió una página web con {status}, que cuenta como entregado.",
-                        "Algunos scripts lo hacen. También un sitio que muestra su portada en cualquier URL desconocida, \
-                         como WordPress con enlaces permanentes simples.",
+                        "Algunos scripts lo hacen. También un inicio de sesión, un captcha o la portada de WordPress con \
+                         enlaces simples.",
                         "Comprueba que el evento haya llegado. Si no, corrige la URL.",
                     ],
                 }
@@ -113,12 +113,12 @@ texts! {
                 }
                 Cause::BotFilter => {
                     en: [
-                        "A bot filter answered {status} in place of your application, which did not get the event.",
+                        "A bot filter answered {status} in place of your application, which probably did not get the event.",
                         "Your hosting provider or firewall probably shows a captcha, which only a browser can pass.",
                         "Ask whoever runs the site to exempt this URL from the bot filter.",
                     ],
                     es: [
-                        "Un filtro de bots respondió {status} en lugar de tu aplicación, que no recibió el evento.",
+                        "Un filtro de bots respondió {status} en lugar de tu aplicación, que probablemente no recibió el evento.",
                         "Es probable que tu proveedor de hosting o tu firewall muestre un captcha, que solo puede superar \
                          un navegador.",
                         "Pide a quien administra el sitio que excluya esta URL del filtro de bots.",
@@ -142,14 +142,33 @@ texts! {
                     en: [
                         "Your server answered {status}, a redirect. Redirects are not followed, and only {success} counts as delivered.",
                         "The URL probably differs from the final one by https, www or a slash at its end, or leads to a sign-in page.",
-                        "Set the webhook's URL to the final one. The response's Location header shows it.",
+                        "Set the webhook's URL to the final one. The response's Location header shows it. If that is a \
+                         sign-in or another page, keep the URL, and ask whoever runs the site to exempt it.",
                     ],
                     es: [
                         "Tu servidor respondió {status}, una redirección. Las redirecciones no se siguen y solo {success} \
                          cuenta como entregado.",
                         "Es probable que la URL difiera de la definitiva en https, www o una barra final, o que lleve a \
                          un inicio de sesión.",
-                        "Cambia la URL del webhook por la definitiva. Aparece en el encabezado Location de la respuesta.",
+                        "Cambia la URL del webhook por la definitiva. Aparece en el encabezado Location de la respuesta. \
+                         Si es un inicio de sesión u otra página, conserva la URL y pide a quien administra el sitio que \
+                         la excluya de la redirección.",
+                    ],
+                }
+                Cause::AcceptedRedirect => {
+                    en: [
+                        "Your server answered {status}, a redirect, which this webhook counts as delivered.",
+                        "It probably leads to a sign-in or another address, so that your application does not get the \
+                         events.",
+                        "Check that the event has arrived. If it has not, correct the URL, or ask whoever runs the site \
+                         to exempt it from the sign-in.",
+                    ],
+                    es: [
+                        "Tu servidor respondió {status}, una redirección, que este webhook cuenta como entregado.",
+                        "Es probable que lleve a un inicio de sesión o a otra dirección y que tu aplicación no reciba los \
+                         eventos.",
+                        "Comprueba que el evento haya llegado. Si no, corrige la URL o pide a quien administra el sitio \
+                         que la excluya del inicio de sesión.",
                     ],
                 }
                 Cause::Gateway => {
@@ -166,13 +185,13 @@ texts! {
                 }
                 Cause::TrialUrl => {
                     en: [
-                        "Your workflow answered 404: this is a test URL.",
+                        "Your workflow answered {status}: this is a test URL.",
                         "In n8n, a URL with /webhook-test/ takes a single call while the editor listens.",
                         "Activate the workflow, set its Webhook node to POST, and paste its production URL into this \
                          webhook.",
                     ],
                     es: [
-                        "Tu flujo respondió 404: esta es una URL de prueba.",
+                        "Tu flujo respondió {status}: esta es una URL de prueba.",
                         "En n8n, una URL con /webhook-test/ admite una sola llamada mientras el editor está a la escucha.",
                         "Activa el flujo, pon su nodo Webhook en POST y pega en este webhook su URL de producción.",
                     ],
@@ -204,12 +223,13 @@ texts! {
                 Cause::FlowOff => {
                     en: [
                         "Microsoft answered 400: the flow behind this URL is turned off.",
-                        "Somebody has stopped it, or Microsoft has after a long time without use.",
+                        "Somebody may have turned it off. Microsoft also turns off flows that are not used for a long time.",
                         "Turn the flow on in Power Automate or in the Workflows app of Teams.",
                     ],
                     es: [
                         "Microsoft respondió 400: el flujo de esta URL está desactivado.",
-                        "Alguien lo ha detenido, o lo ha hecho Microsoft tras mucho tiempo sin uso.",
+                        "Puede que alguien lo haya desactivado. Microsoft también desactiva los flujos que llevan \
+                         mucho tiempo sin uso.",
                         "Activa el flujo en Power Automate o en la aplicación Flujos de trabajo de Teams.",
                     ],
                 }
@@ -466,12 +486,13 @@ texts! {
                     en: [
                         "Your server answered 410: this URL is gone for good.",
                         "The automation behind it was probably deleted or turned off.",
-                        "Give the webhook a new URL, or delete it if you do not need it.",
+                        "Turn it on again and test, or give the webhook a new URL. Delete the webhook if you do not need it.",
                     ],
                     es: [
                         "Tu servidor respondió 410: esta URL ha dejado de existir.",
                         "Es probable que la automatización se haya eliminado o desactivado.",
-                        "Pon una URL nueva en el webhook, o elimínalo si no lo necesitas.",
+                        "Vuelve a activarla y haz una prueba, o pon una URL nueva en el webhook. Elimínalo si no lo \
+                         necesitas.",
                     ],
                 }
                 Cause::TooLarge => {

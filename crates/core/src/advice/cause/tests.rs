@@ -76,6 +76,7 @@ fn answers_to_messages_have_causes_that_fit_a_channel() {
         (Teams, FLOW, 400, "WorkflowTriggerIsNotEnabled with state 'Deleted'", Cause::FlowDeleted),
         (Slack, SLACK, 400, "invalid_token", Cause::ChannelRevoked),
         (Slack, SLACK, 403, "invalid_token", Cause::ChannelRevoked),
+        (Slack, SERVER, 403, r#"{"error": "invalid_token"}"#, Cause::ChannelDenied),
         (Slack, SLACK, 403, "action_prohibited", Cause::ChannelDenied),
         (Slack, SLACK, 400, "invalid_blocks", Cause::ChannelRefused),
         (Slack, SLACK, 404, "no_service", Cause::ChannelGone),
@@ -113,11 +114,31 @@ fn a_web_page_is_no_failure() {
 }
 
 #[test]
+fn a_delivery_to_something_that_swallows_events_needs_a_repair() {
+    let trial = "https://n8n.example/webhook-test/x";
+    for (url, status, headers, body, expected) in [
+        (SERVER, 202, "x-amzn-waf-action: challenge", "", Cause::BotFilter),
+        (SERVER, 202, "sg-captcha: challenge", "", Cause::BotFilter),
+        (SERVER, 202, "", PAGE, Cause::BotFilter),
+        (SERVER, 202, "server: nginx", "", Cause::Delivered),
+        (SERVER, 302, "location: /login", "", Cause::AcceptedRedirect),
+        (SCRIPT, 302, TO_OUTPUT, PAGE, Cause::Delivered),
+        (trial, 200, "", r#"{"message":"Workflow was started"}"#, Cause::TrialUrl),
+        (trial, 200, "", "ok", Cause::Delivered),
+    ] {
+        let exchange = Exchange { outcome: Outcome::Delivered, ..refused(url, status, headers, body) };
+        assert_eq!(cause(&exchange), expected, "{url} {status} {headers} {body}");
+        assert_eq!(expected.needs_repair(), expected != Cause::Delivered);
+    }
+}
+
+#[test]
 fn accepting_a_status_does_not_hide_a_receiver_that_swallows_events() {
     for (exchange, expected) in [
         (refused(SERVER, 202, "", ""), Cause::AcceptedSince),
         (refused(SCRIPT, 302, TO_OUTPUT, ""), Cause::AcceptedSince),
         (refused(SERVER, 202, "", PAGE), Cause::BotFilter),
+        (refused(SERVER, 302, "location: /login", ""), Cause::AcceptedRedirect),
         (refused(SCRIPT, 302, TO_SIGN_IN, ""), Cause::PrivateScript),
     ] {
         assert_eq!(Cause::of(&exchange, "202,302".parse().unwrap()), Some(expected));

@@ -145,7 +145,7 @@ fn a_webhook_disabled_by_the_quota_in_english() {
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
     Likely cause: It is probably stopped, restarting or overloaded, and a proxy or tunnel answers in its place.
-    What to do: Check that the application runs, and that the proxy or tunnel reaches it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
+    What to do: Check that the application runs, and that the proxy or tunnel reaches it. Then open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
 
     In Chatly, go to Settings → Integrations → Webhooks, and select Enable in the Action column.
 
@@ -178,14 +178,14 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
 
     Qué pasó: Tu servidor respondió 503: la aplicación no está disponible.
 
-    Sin entregar: 19 eventos. Plazo, si hay espacio: 2027-01-18 a las 07:58 UTC.
+    Sin entregar: 19 eventos. Los conservamos hasta el 2027-01-18 a las 07:58 UTC, si hay espacio.
 
     Probar y habilitar el webhook:
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
     Causa probable: Es probable que esté detenida, reiniciándose o sobrecargada, y que un proxy o un túnel responda en su lugar.
-    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy o el túnel llegue a ella. Cuando tu servidor esté listo, abre el webhook, selecciona Probar y después Habilitar. Los eventos en espera llegarán en orden. Puedes incluir los eventos descartados que quepan en la cola. El webhook no recibirá eventos hasta que lo habilites.
+    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy o el túnel llegue a ella. Después, abre el webhook, selecciona Probar y luego Habilitar. Los eventos en espera llegarán en orden. Puedes incluir los eventos descartados que quepan en la cola. El webhook no recibirá eventos hasta que lo habilites.
 
     En Chatly, ve a Ajustes → Integraciones → Webhooks y selecciona Habilitar en la columna Acción.
 
@@ -325,7 +325,7 @@ fn a_webhook_that_the_receiver_calls_gone() {
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
     Likely cause: The automation behind it was probably deleted or turned off.
-    What to do: Give the webhook a new URL, or delete it if you do not need it. When your server is ready, open the webhook, select Test, and then Enable. The waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
+    What to do: Turn it on again and test, or give the webhook a new URL. Delete the webhook if you do not need it. Then open the webhook, and select Change URL. That page then leads you to Enable, and the waiting events arrive in order. You can include dropped events that fit into the queue. The webhook gets no events until you enable it.
 
     In Chatly, you find it under Settings → Integrations → Webhooks.
 
@@ -358,7 +358,7 @@ fn a_webhook_that_has_recovered() {
       https://hooks.example.com/…
       to the CRM
 
-    Sin entregar: 19 eventos. Plazo, si hay espacio: 2027-01-18 a las 07:58 UTC.
+    Sin entregar: 19 eventos. Los conservamos hasta el 2027-01-18 a las 07:58 UTC, si hay espacio.
 
     Reenviar los eventos que faltan:
 
@@ -626,4 +626,37 @@ fn a_summary_of_80_words_comes_before_the_details() {
         }
     }
     assert!(too_long.is_empty(), "{too_long:#?}");
+}
+
+#[test]
+fn an_e_mail_names_the_button_of_the_next_step_and_the_addresses_for_a_firewall() {
+    let policy = Policy { egress_addresses: vec!["198.51.100.7".to_owned()], ..Policy::default() };
+    for (locale, status, expected) in [
+        ("en", 204, "select Count 204 as delivered."),
+        ("es", 204, "selecciona Contar 204 como entregado."),
+        ("en", 404, "select Change URL."),
+        ("es", 404, "selecciona Cambiar URL."),
+        ("en", 403, "our addresses through: 198.51.100.7."),
+        ("es", 403, "nuestras direcciones: 198.51.100.7."),
+    ] {
+        for kind in [NoticeKind::Disabled, NoticeKind::Warning] {
+            let mut facts = facts(locale, "Acme", "");
+            answer(&mut facts, status);
+            if kind == NoticeKind::Warning {
+                facts.endpoint.as_mut().expect("an endpoint").disabled = None;
+            }
+            let text = EmailBody::of(&notice(kind, "quota"), &facts, &policy, None).text;
+            assert!(text.contains(expected) && text.contains("198.51.100.7") == (status == 403), "{text}");
+        }
+    }
+}
+
+#[test]
+fn no_status_is_offered_for_a_row_whose_response_was_erased() {
+    let mut facts = facts("en", "Acme", "");
+    answer(&mut facts, 202);
+    let last = facts.endpoint.as_mut().and_then(|endpoint| endpoint.last_attempt.as_mut()).expect("an attempt");
+    last.row = last.row.summary();
+    let text = email(&notice(NoticeKind::Disabled, "quota"), &facts).text;
+    assert!(text.contains("select Test, and then Enable") && !text.contains("Count 202"), "{text}");
 }
