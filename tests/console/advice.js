@@ -16,11 +16,13 @@ const LANGUAGES = {
         viewport: PHONE, disabled: /^Webhook disabled/, missing: /^Webhook missing events/, accept: "Count 302 as delivered",
         changeUrl: "Change URL", save: "Save", test: "Test", enable: "Enable", resend: "Resend", check: "First check that",
         hasThem: "probably already has", stopped: "probably stopped", nothing: "nothing at this URL",
+        send: "Send test event", goOn: "Continue the repair",
     },
     es: {
         viewport: { width: 1280, height: 800 }, disabled: /^Webhook deshabilitado/, missing: /^Webhook con eventos descartados/,
         accept: "Contar 302 como entregado", changeUrl: "Cambiar URL", save: "Guardar", test: "Probar", enable: "Habilitar",
         resend: "Reenviar", check: "Primero comprueba", hasThem: "ya tenga los eventos", stopped: "esté detenida", nothing: "no hay nada",
+        send: "Enviar", goOn: "Continuar la reparación",
     },
 };
 
@@ -155,12 +157,15 @@ module.exports = (shared) => describe("advice", { concurrency: false }, () => {
         it(`names the webhook that has used up the quota (${locale})`, async (test) => {
             const owner = await customer(test, "bystander", locale);
             const staging = await owner.receiver({ status: 500 });
-            const production = await owner.receiver({ status: 503, responseBody: "Service Unavailable" });
+            const production = await owner.receiver({});
             await owner.add("Staging", staging, ["contact.created"]);
             await owner.add("Production", production, ["message.received"]);
+            const published = await owner.publish(1);
+            await until("a delivery", () => production.deliveredIds().length === 1);
+            Object.assign(production, { status: 503, responseBody: "Service Unavailable" });
             await owner.publish(3, "contact.created");
             await until("the quota to be used up", async () => (await service.api("GET", `/v1/workspaces/bystander-${locale}/quota`)).used === 12);
-            const published = await owner.publish(1);
+            published.push(...await owner.publish(1));
             await owner.followMail(words.disabled);
             production.status = 200;
             await owner.page.locator(".repair").getByRole("link", { name: "Staging" }).waitFor();
@@ -169,7 +174,26 @@ module.exports = (shared) => describe("advice", { concurrency: false }, () => {
             await owner.press(words.enable);
             await owner.press(words.enable);
             await owner.finish();
+            await owner.page.locator(".note.warn").getByRole("link", { name: "Staging" }).waitFor();
             assert.deepEqual(withoutTests(production.deliveredIds()), published);
+        });
+
+        it(`tests an unchanged URL, and doubts a web page (${locale})`, async (test) => {
+            const owner = await customer(test, "same", locale);
+            const server = await owner.receiver({ status: 404, responseBody: "Not Found" });
+            await owner.add("Zap", server);
+            await owner.publish(5);
+            await owner.followMail(words.disabled);
+            await owner.press(words.changeUrl);
+            await owner.press(words.save);
+            await owner.press(words.send);
+            Object.assign(server, { status: 200, responseBody: "<!DOCTYPE html><title>Done</title>" });
+            for (const label of [words.changeUrl, words.save, words.send, words.goOn]) await owner.press(label);
+            for (const _ of ["overview", "confirmation"]) {
+                await owner.page.locator("b", { hasText: words.check }).waitFor();
+                await owner.press(words.enable);
+            }
+            await until("the events", () => withoutTests(server.deliveredIds()).length === 5);
         });
     }
 });

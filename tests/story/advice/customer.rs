@@ -159,9 +159,9 @@ impl Customer {
         words(&self.page).replace("&#39;", "'")
     }
 
-    /// The first main button below the head of the page.
+    /// The main button of the page.
     pub fn recommended(&self) -> Option<Button> {
-        let content = self.page.split_once("<nav class=\"tabs\"").map_or(&*self.page, |(_, content)| content);
+        let content = &self.page;
         let link = content.find("<a class=\"button main\"");
         let button = content.find("<button class=\"main\"");
         let at = link.into_iter().chain(button).min()?;
@@ -220,5 +220,7 @@ impl Customer {
     fn show(&mut self, path: String, html: &str) {
         self.path = path;
         between(html, "<main", "</main>").next().unwrap().clone_into(&mut self.page);
+        let main_buttons = self.page.matches("class=\"button main").count() + self.page.matches("class=\"main").count();
+        assert!(main_buttons <= 1, "{} recommends {main_buttons} steps: {}", self.path, self.text());
     }
 }

@@ -36,6 +36,8 @@ pub const SHEET: Imitation =
     |_| Answer { body: PAGE, ..takes(302) }.with("location: https://script.googleusercontent.com/macros/echo?key=once");
 pub const PRIVATE_SHEET: Imitation = |_| refuses(302, PAGE).with("location: https://accounts.google.com/ServiceLogin");
 pub const STOPPED_FLOW: Imitation = |_| refuses(400, FLOW_OFF);
+pub const TO_LOGIN: Imitation = |_| refuses(302, "").with("location: /login");
+pub const LOGIN_PAGE: Imitation = |_| refuses(200, PAGE);
 const DATA_FLOW: Imitation = |body| Answer { is_taken: body["event_id"].is_string(), ..takes(202) };
 const TEAMS_FLOW: Imitation = |body| Answer { is_taken: body["type"] == "message", ..takes(202) };
 const SLACK_CHANNEL: Imitation = |body| if body["blocks"].is_array() { takes(200) } else { refuses(400, "no_text") };
@@ -55,6 +57,10 @@ pub const CASES: &[Case] = &[
     case("a Google script", SCRIPT, "", SHEET, Fix::Accept),
     case("a private Google script", SCRIPT, "", PRIVATE_SHEET, Fix::AtReceiver("access for Anyone", SHEET)),
     case("a redirect", SERVER, "", |_| refuses(302, PAGE).with("location: https://www.shop.example/hook"), Fix::NewUrl("https://www.shop.example/hook", "https://www.shop.example/hook", WORKS)),
+    case("a redirect to a sign-in", SERVER, "", TO_LOGIN, Fix::AtReceiver("keep the URL, and ask whoever runs the site", WORKS)),
+    case("a Zap that is turned off", SERVER, "", |_| refuses(404, ""), Fix::AtReceiver("check that it is turned on", WORKS)),
+    case("a route for GET", SERVER, "", |_| refuses(405, ""), Fix::AtReceiver("Allow POST on this route", WORKS)),
+    case("a scenario that is turned off", SERVER, "", |_| refuses(410, ""), Fix::AtReceiver("Turn it on again and test", WORKS)),
     case("a server that has moved", SERVER, "", |_| refuses(404, PAGE), Fix::NewUrl("nothing at this URL", "https://new.example/hook", WORKS)),
     case("n8n's test URL", "https://n8n.shop.example/webhook-test/7f", "", |_| refuses(404, NOT_REGISTERED), Fix::NewUrl("production URL", N8N, WORKS)),
     case("n8n listening for GET", N8N, "", |_| refuses(404, ONLY_GET), Fix::AtReceiver("HTTP Method to POST", WORKS)),
@@ -120,7 +126,7 @@ pub fn refuses(status: u16, body: &'static str) -> Answer {
 }
 
 impl Answer {
-    fn with(self, headers: &'static str) -> Self {
+    pub fn with(self, headers: &'static str) -> Self {
         Self { headers, ..self }
     }
 }

@@ -7,8 +7,8 @@ use tokio::time::{advance, sleep};
 
 use super::customer::{CONSOLE, Customer};
 use super::imitations::{
-    Answer, DOWN, FLOW, GOOGLE_CHAT, Imitation, PAGE, PRIVATE_SHEET, SCRIPT, SERVER, SHEET, SLACK, STOPPED_FLOW, WORKS,
-    refuses, takes,
+    Answer, DOWN, FLOW, GOOGLE_CHAT, Imitation, LOGIN_PAGE, PAGE, PRIVATE_SHEET, SCRIPT, SERVER, SHEET, SLACK,
+    STOPPED_FLOW, TO_LOGIN, WORKS, refuses, takes,
 };
 use crate::checks::FrontEnds;
 use crate::owner::WORKSPACE;
@@ -30,6 +30,32 @@ impl Customer {
 
     async fn edit(&self, id: &str, patch: serde_json::Value) {
         self.site.change("PATCH", &format!("{WORKSPACE}/endpoints/{id}"), patch).await.unwrap();
+    }
+
+    /// Reads the open page in Spanish, and returns to English.
+    async fn reads_in_spanish(&mut self, shown: &[&str]) {
+        let path = self.path.clone();
+        self.open(&format!("{path}?lang=es")).await;
+        self.reads(shown, &[]);
+        self.open(&format!("{path}?lang=en")).await;
+        self.path = path;
+    }
+
+    /// Staging has used up a quota of 8, and then Production is disabled for one failure. Returns their ids.
+    async fn beside_staging(events_at_first: &str) -> (Self, String, String) {
+        let mut customer = Self::start(&[("quota-limit", "8")]).await;
+        let staging = customer.add("https://staging.example/", "", |_| refuses(500, "")).await;
+        let production = customer.add(SERVER, "", WORKS).await;
+        customer.edit(&staging, json!({"description": "Staging"})).await;
+        customer.edit(&production, json!({"events": [events_at_first]})).await;
+        customer.publish(0..2).await;
+        customer.await_idle(&staging).await.unwrap();
+        customer.edit(&staging, json!({"events": ["contact.created"]})).await;
+        customer.edit(&production, json!({"events": ["*"]})).await;
+        customer.answer_at(SERVER, DOWN);
+        customer.publish(2..3).await;
+        customer.await_mail("Webhook disabled").await.unwrap();
+        (customer, staging, production)
     }
 
     #[track_caller]
@@ -158,15 +184,7 @@ async fn the_error_of_an_old_url_is_not_shown_below_the_new_one() {
 
 #[tokio::test(start_paused = true)]
 async fn the_webhook_that_used_up_the_quota_is_named_first() {
-    let mut customer = Customer::start(&[("quota-limit", "8")]).await;
-    let staging = customer.add("https://staging.example/", "", |_| refuses(500, "")).await;
-    let production = customer.add(SERVER, "", WORKS).await;
-    customer.edit(&staging, json!({"description": "Staging"})).await;
-    customer.publish(0..2).await;
-    customer.await_idle(&staging).await.unwrap();
-    customer.edit(&staging, json!({"events": ["contact.created"]})).await;
-    customer.answer_at(SERVER, DOWN);
-    customer.publish(2..3).await;
+    let (mut customer, _, production) = Customer::beside_staging("*").await;
     let mail = customer.await_mail("Webhook disabled").await.unwrap();
     let (summary, _) = mail.split_once("/console/").unwrap();
     assert!(summary.contains("Staging") && !mail.contains("probably stopped"), "{mail}");
@@ -174,6 +192,23 @@ async fn the_webhook_that_used_up_the_quota_is_named_first() {
     customer.reads(&["Staging had 8 of the failures, and this webhook only 1"], &["probably stopped"]);
     customer.press_main("Test").await;
     customer.reads(&["probably stopped"], &[]);
+    customer.answer_at(SERVER, WORKS);
+    for label in ["Test", "Enable", "Enable"] {
+        customer.press_main(label).await;
+    }
+    customer.reads(&["Another webhook has used 8 of the 8 failures", "this one: Staging"], &[]);
+    customer.reads_in_spanish(&["Otro webhook ha usado 8 de los 8 fallos"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_webhook_without_a_delivery_keeps_its_cause_and_is_told_of_the_shared_quota() {
+    let (mut customer, staging, production) = Customer::beside_staging("contact.created").await;
+    customer.visit(&production, "").await;
+    customer.reads(&["Staging had 8 of the failures", "probably stopped"], &["may well work"]);
+    customer.site.request("DELETE", &format!("{WORKSPACE}/endpoints/{staging}"), String::new()).await;
+    customer.visit(&production, "").await;
+    customer.reads(&["Your webhooks share one error quota"], &["Staging"]);
+    customer.reads_in_spanish(&["Tus webhooks comparten la cuota"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -219,4 +254,106 @@ async fn whoever_disables_a_webhook_is_told_how_long_events_wait() {
     customer.reads(&["up to 72 h", "100000"], &[]);
     customer.press_main("Disable").await;
     customer.reads(&["up to 72 h", "100000"], &[]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_web_page_is_never_called_a_repair() {
+    const CHECK: &str = "<b>First check that the test event has arrived. Otherwise the events would be lost.</b>";
+    const LOGIN: &str = "https://shop.example/login";
+    let (mut customer, _) = Customer::disabled(&[], SERVER, TO_LOGIN).await;
+    customer.reads_in_spanish(&["conserva la URL y pide a quien administra el sitio"]).await;
+    customer.press_main("Change URL").await;
+    customer.answer_at(LOGIN, LOGIN_PAGE);
+    customer.save(LOGIN, "json").await;
+    customer.press_main("Test").await;
+    customer.reads_in_spanish(&["No podemos saber si está resuelto", "los eventos se perderían"]).await;
+    customer.reads(&["We cannot tell"], &["seems to be solved"]);
+    assert!(customer.page.contains(CHECK));
+    customer.press_main("Enable").await;
+    assert!(customer.page.contains(CHECK));
+
+    let mut customer = Customer::start(&[]).await;
+    let id = customer.add(SERVER, "", DOWN).await;
+    customer.publish(0..1).await;
+    customer.await_idle(&id).await.unwrap();
+    customer.answer_at(SERVER, LOGIN_PAGE);
+    customer.visit(&id, "").await;
+    customer.press_main("Test").await;
+    customer.reads(&["A web page answered the test"], &["seems to be solved", "answers again"]);
+    assert!(customer.page.contains(CHECK));
+    customer.press_main("Resend 1 event").await;
+    assert!(customer.page.contains(CHECK));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_accepted_status_does_not_make_a_test_pass_that_never_arrives() {
+    let waf: Imitation = |_| refuses(202, "").with("x-amzn-waf-action: challenge");
+    for (receiver, english, spanish) in
+        [(waf, "bot filter", "filtro de bots"), (TO_LOGIN, "leads to a sign-in", "lleve a un inicio de sesión")]
+    {
+        let (mut customer, id) = Customer::disabled(&[], SERVER, DOWN).await;
+        customer.edit(&id, json!({"success": [200, 202, 302]})).await;
+        customer.answer_at(SERVER, receiver);
+        customer.press_main("Test").await;
+        customer.reads(&[english, "would probably be lost"], &["Test event delivered", "solved"]);
+        customer.reads_in_spanish(&[spanish, "es probable que tus eventos se pierdan"]).await;
+        assert_eq!(customer.recommended().unwrap().label(), "Test");
+        customer.visit(&id, "/enable").await;
+        customer.reads(&["Otherwise the events would be lost"], &[]);
+        assert_eq!(customer.recommended().unwrap().label(), "Test");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_first_test_shows_its_explanation_and_then_its_correction_above_the_form() {
+    let mut customer = Customer::start(&[]).await;
+    let id = customer.add(SERVER, "", |_| takes(204)).await;
+    customer.visit(&id, "/test").await;
+    customer.press_main("Send test event").await;
+    let parts = ["Your server answered 204", "Count 204 as delivered", "<textarea"];
+    assert!(parts.map(|part| customer.page.find(part).expect(part)).is_sorted());
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_other_page_recommends_enabling_a_webhook_that_fails() {
+    let (mut customer, id) = Customer::disabled(&[], SERVER, DOWN).await;
+    customer.visit(&id, "/attempts").await;
+    assert!(customer.recommended().is_none() && customer.page.contains("/enable"));
+    customer.open(CONSOLE).await;
+    assert!(customer.recommended().is_none() && customer.page.contains("/enable"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_ends_a_passed_test_and_a_new_name_keeps_a_diagnosis() {
+    let (mut customer, id) = Customer::disabled(&[], SERVER, DOWN).await;
+    customer.answer_at(SERVER, WORKS);
+    customer.press_main("Test").await;
+    customer.edit(&id, json!({"headers": {"x-key": "other"}})).await;
+    customer.visit(&id, "").await;
+    customer.reads(&["have changed since the last test"], &["solved"]);
+    customer.reads_in_spanish(&["desde la última prueba"]).await;
+    customer.press_main("Test").await;
+    customer.press_main("Enable").await;
+
+    let (mut customer, id) = Customer::disabled(&[], SLACK, |_| refuses(403, "invalid_token")).await;
+    customer.edit(&id, json!({"description": "Sales"})).await;
+    customer.visit(&id, "").await;
+    customer.reads(&["this URL is no longer valid"], &[]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_accepted_status_is_remembered_after_many_deliveries() {
+    let mut customer = Customer::start(&[]).await;
+    let id = customer.add(SERVER, "", |_| takes(202)).await;
+    customer.publish(0..2).await;
+    customer.await_idle(&id).await.unwrap();
+    customer.visit(&id, "").await;
+    customer.press_main("Count 202 as delivered").await;
+    customer.publish(2..40).await;
+    customer.await_idle(&id).await.unwrap();
+    for below in ["", "/dropped"] {
+        customer.visit(&id, below).await;
+        customer.reads(&["probably already has the events to which it answered 202"], &["is missing"]);
+        customer.reads_in_spanish(&["ya tenga los eventos a los que respondió 202"]).await;
+    }
 }
