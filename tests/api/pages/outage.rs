@@ -255,7 +255,8 @@ async fn a_disabled_webhook_leads_from_its_drops_to_enabling_which_tells_what_is
     service.post(&format!("{endpoint}/disable"), "").await;
     let mut browser = Browser::of(&service, "acme", false).await;
     let dropped = browser.get(&format!("{path}/dropped")).await.text;
-    assert!(!dropped.contains("Resend") && dropped.contains(&format!("main\" href=\"{path}/enable")), "{dropped}");
+    assert!(!dropped.contains("Resend") && dropped.contains(&format!("href=\"{path}/enable")), "{dropped}");
+    assert!(dropped.contains(&format!("main\" href=\"{path}\">Repair the webhook")), "{dropped}");
     assert_shows(&browser.get(&format!("{path}/enable")).await.text, &["Lost from the queue: 2 events."]);
     let page = enable(&service, &mut browser, &endpoint, &[("backlog", "all")], Outcome::Delivered).await;
     assert_shows(&page, &["1 dropped event included.", "Lost from the queue: 2 events."]);
