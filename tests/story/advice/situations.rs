@@ -196,7 +196,7 @@ async fn the_webhook_that_used_up_the_quota_is_named_first() {
     for label in ["Test", "Enable", "Enable"] {
         customer.press_main(label).await;
     }
-    customer.reads(&["Another webhook has used 8 of the 8 failures", "this one: Staging"], &[]);
+    customer.reads(&["Another webhook has used 8 of the 8 failures", "the other one: Staging"], &[]);
     customer.reads_in_spanish(&["Otro webhook ha usado 8 de los 8 fallos"]).await;
 }
 

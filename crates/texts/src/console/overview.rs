@@ -184,10 +184,10 @@ texts! {
         }
         /// Followed by the name of a webhook that has these failures of those that the quota allows.
         quota_in_use(failures: u32, limit: u32) {
-            en: format!("Another webhook has used {failures} of the {limit} failures that your webhooks share. Repair or \
-                         disable it, or a few failures can disable this one:"),
-            es: format!("Otro webhook ha usado {failures} de los {limit} fallos que comparten tus webhooks. Repáralo o \
-                         deshabilítalo, o unos pocos fallos podrían deshabilitar este:"),
+            en: format!("Another webhook has used {failures} of the {limit} failures that your webhooks share. A few \
+                         more can disable this webhook. Repair or disable the other one:"),
+            es: format!("Otro webhook ha usado {failures} de los {limit} fallos que comparten tus webhooks. Con unos \
+                         pocos más, este podría deshabilitarse. Repara o deshabilita el otro:"),
         }
         expired {
             en: "The log no longer has the failed attempts. Test whether your server works.",
