@@ -92,8 +92,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::MovesOldestFirst,
         file: "crates/memory/src/store/state/moves.rs",
-        correct: "sources.max_by_key(|lane| last_seq(lane))",
-        wrong: "sources.min_by_key(|lane| last_seq(lane))",
+        correct: "self.sources().max_by_key(|lane| last_seq(lane))",
+        wrong: "self.sources().min_by_key(|lane| last_seq(lane))",
     },
     Patch {
         bug: Bug::MovedLanesReady,

@@ -94,7 +94,7 @@ async fn a_slow_receiver_is_offered_lanes_first_with_their_price_and_the_time_th
 
 async fn only_lanes_that_a_receiver_with_one_worker_can_take_are_preselected(kind: StoreKind) {
     let service = Service::start(kind).await;
-    for (request_ms, selected, warnings) in [(1_000, Some("4"), 2), (2_000, None, 3)] {
+    for (request_ms, selected, warnings) in [(500, Some("4"), 2), (1_000, None, 3)] {
         let (path, console_path) = with_backlog(&service, json!({}), 100, 100).await;
         deliver_ten(&service, &path, request_ms).await;
         let page = Browser::of(&service, "acme", false).await.get(&format!("{console_path}/speed-up")).await.text;

@@ -108,9 +108,9 @@ impl Speed {
         choices
     }
 
-    /// Whether a receiver that handles one request at a time would still answer each of so many lanes in time.
+    /// Whether a receiver that handles one request at a time would answer each of so many lanes in half the time limit.
     pub fn is_safe_with(&self, lanes: u16, timeout_ms: u64) -> bool {
-        u64::from(lanes) * self.request_us < timeout_ms * 1_000
+        u64::from(lanes) * self.request_us <= timeout_ms * 1_000 / 2
     }
 
     /// How long so many events take, in milliseconds, if batches are full. `None` if neither a rate nor the receiver's time is

@@ -9,8 +9,8 @@
 //!
 //! - A lane's current event stays, and so do the followers that its lease covers. The move waits there until they have left.
 //! - The older lanes keep sending during the move. The new ones start when the older ones are empty.
-//! - While one of several older lanes has a failed event, the move waits. The other lanes would otherwise hand over their
-//!   events, and nothing would be sent until the retries end.
+//! - A move to more lanes waits while an older lane has a failed event. The other lanes would otherwise hand over their events,
+//!   and nothing would be sent until the retries end. A move to fewer lanes does not wait: it may be what ends the failures.
 //! - A generation between the oldest and the newest is removed when it is empty. It has never sent, so it keeps nothing.
 //!
 //! Rejected:

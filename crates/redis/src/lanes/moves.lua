@@ -21,7 +21,8 @@ function Moves.sources(endpoint)
       has_failed_head = has_failed_head or Health.has_failed_head(lane)
     end
   end
-  if has_failed_head and #sources > 1 and may_send(endpoint) then return {} end
+  local adds_lanes = generations[#generations].lanes > generations[1].lanes
+  if has_failed_head and adds_lanes and may_send(endpoint) then return {} end
   return sources
 end
 

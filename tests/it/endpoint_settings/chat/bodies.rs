@@ -242,8 +242,8 @@ fn each_kind_of_message_says_what_it_is() {
         ),
         (
             json!({"type": "template", "template": {"name": "ready", "components": [{"type": "body", "text": "Hi {{1}}"}]}}),
-            "WhatsApp template (ready)",
-            "Plantilla de WhatsApp (ready)",
+            r#"WhatsApp template (ready): "Hi …""#,
+            r#"Plantilla de WhatsApp (ready): "Hi …""#,
         ),
         (
             json!({"type": "location", "latitude": 3.15, "longitude": 101.7, "address": "1 Jalan Ampang"}),

@@ -57,7 +57,7 @@ const MOVE_BUGS: &[Change] = &[
     ("if event and event.seq > highest then", "if event and not found then"),
     ("or lane.waiting_events > 1 + lane.followers end", "or lane.waiting_events > 1 end"),
     ("(Moves.can_move_from(source) or is_leased(source))", "Moves.can_move_from(source)"),
-    ("if has_failed_head and #sources > 1 and may_send(endpoint) then", "if false then"),
+    ("if has_failed_head and adds_lanes and may_send(endpoint) then", "if false then"),
     ("  newest.first_seq = event.seq\n", ""),
     ("if target.state == IDLE then set_state(target, HELD) end", "if target.state == IDLE then make_ready(target) end"),
     ("if source.waiting_events == 0 then set_state(source, IDLE) end", ""),

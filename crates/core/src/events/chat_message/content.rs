@@ -61,19 +61,21 @@ pub fn quote(source: Option<String>, words: Option<String>) -> Option<String> {
     }
 }
 
-/// The body of a WhatsApp template, with its first parameter for `{{1}}` and so on. `None` if one of them is missing.
+/// The body of a WhatsApp template, with its first parameter for `{{1}}` and so on. An unknown one becomes an ellipsis.
 fn template_words(body: &Values<'_>) -> Option<String> {
     let text = body.text("text")?;
     let parameters = body.objects("parameters");
-    let mut parts = text.split("{{");
-    let mut words = parts.next()?.to_owned();
-    for part in parts {
-        let (number, rest) = part.split_once("}}")?;
-        let index = number.parse::<usize>().ok()?.checked_sub(1)?;
-        words.push_str(&parameters.get(index)?.text("text")?);
-        words.push_str(rest);
+    let parameter = |name: &str| parameters.get(name.parse::<usize>().ok()?.checked_sub(1)?)?.text("text");
+    let mut words = String::new();
+    let mut rest = text.as_str();
+    while let Some((before, after)) = rest.split_once("{{")
+        && let Some((name, after)) = after.split_once("}}")
+    {
+        words.push_str(before);
+        words.push_str(parameter(name).as_deref().unwrap_or("…"));
+        rest = after;
     }
-    Some(words)
+    Some(words + rest)
 }
 
 fn attachment(attachment: &Values<'_>, language: &str) -> Option<String> {

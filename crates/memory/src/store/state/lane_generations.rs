@@ -38,6 +38,11 @@ impl LaneGenerations {
         self.active.back().expect("the newest generation never ends")
     }
 
+    /// Whether the newest generation has more lanes than the oldest.
+    pub fn adds_lanes(&self) -> bool {
+        self.active.front().is_some_and(|oldest| self.newest().lanes > oldest.lanes)
+    }
+
     /// All generations whose lanes are stored.
     pub fn stored(&self) -> impl Iterator<Item = &LaneGeneration> {
         self.ended.iter().map(|(generation, _)| generation).chain(&self.active)

@@ -48,7 +48,7 @@ impl EndpointState {
     }
 
     fn move_awaits_retry(&self) -> bool {
-        self.may_send() && self.sources().count() > 1 && self.sources().any(Lane::has_failed)
+        self.generations.adds_lanes() && self.may_send() && self.sources().any(Lane::has_failed)
     }
 
     /// The source that has the event with the highest number.

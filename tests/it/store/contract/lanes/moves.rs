@@ -19,6 +19,7 @@ promises! {
     a_move_to_one_lane_brings_back_the_order_of_all_events,
     a_leased_head_and_its_batch_stay_in_their_lane,
     the_other_lanes_keep_their_events_while_one_waits_for_a_retry,
+    a_move_to_fewer_lanes_relieves_a_receiver_that_fails,
     maintenance_reports_a_move_until_it_is_done,
     lanes_that_have_only_moved_events_are_not_resized,
     lanes_can_change_any_number_of_times_while_the_events_move,
@@ -134,6 +135,15 @@ async fn the_other_lanes_keep_their_events_while_one_waits_for_a_retry(open: &Op
     assert_eq!(fixture.store.take_due_moves(), [(ws("w"), ep("ep_a"))]);
     assert_eq!(step(&fixture, ALL).await.moved, 4);
     assert_eq!(lane_of_event(&fixture, "1").await, lane_of("w", "ep_a", 2, 1));
+}
+
+async fn a_move_to_fewer_lanes_relieves_a_receiver_that_fails(open: &Open) {
+    let fixture = backlog(open, 2, 6, 2).await;
+    fixture.fail(&fixture.lease(&lane_of("w", "ep_a", 1, 1)).await).await;
+    fixture.change_lanes("ep_a", 1).await;
+    assert_eq!(step(&fixture, ALL).await, MoveStep { moved: 5, progress: MoveProgress::Done, ready: Vec::new() });
+    fixture.advance(MINUTE);
+    assert_eq!(fixture.deliver_all().await, ["1", "2", "3", "4", "5", "6"]);
 }
 
 async fn maintenance_reports_a_move_until_it_is_done(open: &Open) {
