@@ -65,12 +65,14 @@ class Options(unittest.TestCase):
         table = contract("configuration").split("\n## Preset\n")[1].split("\n## ")[0]
         variables = set(re.findall(r"^\| .* \| `(RECADERO_\w+)` \|", table, re.M))
         set_by_preset = {name for name, (variable, _) in options().items() if variable in variables}
-        self.assertEqual(len(set_by_preset), 11)
+        self.assertEqual(len(set_by_preset), 10)
+        # It would also win over a default that depends on the backlog's limits.
+        left_empty = set_by_preset | {"backlog-borrow"}
         # A URL can be in `secrets` or `config`, so it has no default in either.
         for name in set(config) - set(secrets):
             value = config[name]
             shown = str(value).lower() if isinstance(value, bool) else str(value)
-            self.assertEqual(shown, "" if name in set_by_preset else options()[name][1], name)
+            self.assertEqual(shown, "" if name in left_empty else options()[name][1], name)
 
     def test_the_schema_has_every_option(self):
         schema, values = load(f"{CHART}/values.schema.json"), load(f"{CHART}/values.yaml")

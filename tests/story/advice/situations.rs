@@ -305,6 +305,23 @@ async fn an_accepted_status_does_not_make_a_test_pass_that_never_arrives() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn nothing_is_resent_on_advice_while_events_go_into_an_accepted_filter_or_sign_in() {
+    let waf: Imitation = |_| refuses(202, "").with("x-amzn-waf-action: challenge");
+    for (receiver, words) in [(waf, "bot filter"), (TO_LOGIN, "leads to a sign-in")] {
+        let mut customer = Customer::start(&[]).await;
+        let id = customer.add(SERVER, "", receiver).await;
+        customer.publish(0..2).await;
+        customer.await_idle(&id).await.unwrap();
+        customer.edit(&id, json!({"success": [200, 202, 302]})).await;
+        customer.publish(2..3).await;
+        customer.await_idle(&id).await.unwrap();
+        customer.visit(&id, "").await;
+        customer.reads(&[words], &[]);
+        assert_eq!(customer.recommended().unwrap().label(), "Test");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_first_test_shows_its_explanation_and_then_its_correction_above_the_form() {
     let mut customer = Customer::start(&[]).await;
     let id = customer.add(SERVER, "", |_| takes(204)).await;

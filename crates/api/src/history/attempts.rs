@@ -61,8 +61,8 @@ pub struct AttemptView {
     /// decompressed and decoded, and loses control characters other than line breaks. Other data is described by its
     /// type and size.
     pub response_excerpt: String,
-    /// The headers of the response if a failed attempt or a test had a status other than 200: one per line, without cookies,
-    /// up to 1 KiB.
+    /// The headers of the response if a failed attempt or a test had a status other than 200, or if they show a bot
+    /// filter or a redirect: one per line, without cookies, up to 1 KiB.
     pub response_headers: String,
     /// A remark by Recadero on how the attempt was made or ended, in one line. Null if there is none.
     pub detail: Option<String>,

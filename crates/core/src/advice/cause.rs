@@ -221,7 +221,7 @@ impl Cause {
     }
 
     /// A status that counts as delivered can still come from something that swallows events.
-    fn of_delivery(exchange: &Exchange<'_>) -> Self {
+    pub(crate) fn of_delivery(exchange: &Exchange<'_>) -> Self {
         match known_answers::look_up(exchange) {
             cause @ (Self::BotFilter | Self::TrialUrl) => cause,
             // Without its target, a redirect may be that of a script that works.

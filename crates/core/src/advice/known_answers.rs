@@ -1,6 +1,6 @@
 //! What is known about receivers: how each kind of answer is recognised, and its cause.
 //!
-//! The first row of [`TABLE`] that matches decides, so a new row goes above the general ones for its status. It needs a
+//! The first row of `TABLE` that matches decides, so a new row goes above the general ones for its status. It needs a
 //! [`Cause`], that cause's sentences in both languages in `crates/texts`, and a line in the tests of `cause`. Its next step
 //! is a test, unless `next_step` names another.
 //!

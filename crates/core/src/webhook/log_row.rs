@@ -5,6 +5,7 @@ use std::time::Duration;
 use url::Url;
 
 use super::owner_view::for_owner;
+use crate::advice::cause::{Cause, Exchange};
 use crate::attempts::attempt::{FinishedAttempt, Outcome};
 use crate::clock::millis;
 use crate::parsing::masking::mask_response;
@@ -27,6 +28,9 @@ pub fn attempt_row(
     };
     let response_headers = match (outcome, attempted) {
         (Outcome::Failed(_), Some(attempted)) => masked(&lease.config, &attempted.response_headers),
+        (Outcome::Delivered, Some(attempted)) if shows_filter_or_sign_in(&lease.config, attempted) => {
+            masked(&lease.config, &attempted.response_headers)
+        }
         _ => String::new(),
     };
     let signed_ms = millis(signed_at);
@@ -64,6 +68,16 @@ pub(super) fn test_row(
 ) -> AttemptRow {
     let response_headers = masked(&lease.config, &attempted.response_headers);
     AttemptRow { response_headers, ..attempt_row(lease, outcome, Some(attempted), signed_at) }
+}
+
+/// Whether the headers of a delivery show that the event may not have arrived. A 200 has no headers here.
+fn shows_filter_or_sign_in(config: &Config, attempted: &FinishedAttempt) -> bool {
+    if attempted.response_headers.is_empty() {
+        return false;
+    }
+    let plain = Exchange::new(Outcome::Delivered, attempted.status());
+    let exchange = Exchange { url: &config.url, headers: &attempted.response_headers, ..plain };
+    matches!(Cause::of_delivery(&exchange), Cause::BotFilter | Cause::AcceptedRedirect)
 }
 
 /// Everyone who can read the log sees the response, and an error page can repeat the URL of a channel.

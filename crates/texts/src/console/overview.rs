@@ -43,9 +43,9 @@ texts! {
             es: format!("No contamos la entrega de {}", Es.events(dropped)),
         }
         not_counted_next {
-            en: "New events are sent as usual. Resend the dropped ones only if your server lacks some.",
-            es: "Los eventos nuevos se envían con normalidad. Reenvía los descartados solo si a tu servidor le falta \
-                 alguno.",
+            en: "New events are sent as usual. Resend the dropped ones before they expire, unless your server has them all.",
+            es: "Los eventos nuevos se envían con normalidad. Reenvía los descartados antes de que caduquen, salvo \
+                 que tu servidor los tenga todos.",
         }
         /// Follows the number of lost events.
         lost_archived {

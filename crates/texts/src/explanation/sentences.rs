@@ -160,15 +160,15 @@ texts! {
                         "Your server answered {status}, a redirect, which this webhook counts as delivered.",
                         "It probably leads to a sign-in or another address, so that your application does not get the \
                          events.",
-                        "Check that the event has arrived. If it has not, correct the URL, or ask whoever runs the site \
-                         to exempt it from the sign-in.",
+                        "Check that the event has arrived. If it has, the webhook works. If not, correct the URL, or ask \
+                         whoever runs the site to exempt it from the sign-in.",
                     ],
                     es: [
                         "Tu servidor respondió {status}, una redirección, que este webhook cuenta como entregado.",
                         "Es probable que lleve a un inicio de sesión o a otra dirección y que tu aplicación no reciba los \
                          eventos.",
-                        "Comprueba que el evento haya llegado. Si no, corrige la URL o pide a quien administra el sitio \
-                         que la excluya del inicio de sesión.",
+                        "Comprueba que el evento haya llegado. Si es así, el webhook funciona. Si no, corrige la URL o pide \
+                         a quien administra el sitio que la excluya del inicio de sesión.",
                     ],
                 }
                 Cause::Gateway => {

@@ -49,7 +49,7 @@ pub struct AttemptDetails {
     pub status: Option<u16>,
     /// `None` if the response had no body.
     pub response: Option<Coloured>,
-    /// The response's headers, one per line. Only known if a failed attempt or a test had a status other than 200.
+    /// The response's headers, one per line. Ordinary deliveries have none.
     pub response_headers: String,
     /// How long each phase of the attempt took.
     pub phases: Vec<(Text, String)>,
