@@ -5,6 +5,8 @@
 #   @schema {...}    constraints for values.schema.json; the type follows from the default
 #   @perRole         a role can override the value: roles.deliverer.nodeSelector
 #
+# As a subchart, it also accepts `enabled`, for the `condition` of its parent. The chart itself does not read that value.
+#
 # After you change this file, run helm/values-table. It writes values.schema.json.
 
 # Container image. Build it with deploy/Dockerfile.
@@ -854,7 +856,8 @@ initContainers: []
 # @perRole
 extraContainers: []
 
-# Additional objects, as YAML or as text. They can contain templates, such as {{ .Release.Name }}.
+# Additional objects, as YAML or as text. They can contain templates, such as {{ .Release.Name }}. The chart adds no
+# namespace to them.
 # @schema {items: {type: [object, string]}}
 extraObjects: []
 

@@ -5,6 +5,7 @@ import ipaddress
 import json
 import re
 import runpy
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,7 +17,7 @@ import jsonschema_rs  # Comes with schemathesis. The validator of kubernetes_val
 import kubernetes_validate
 import yaml
 
-from chart import GOOD, VALUES, environment, kind, one, pods, render, serving, values_of
+from chart import GOOD, VALUES, Loader, chart, environment, kind, one, pods, render, serving, values_of
 from project import CHART, TOP, load, read
 
 # All versions with schemas, from the oldest that Chart.yaml allows.
@@ -96,6 +97,15 @@ class EveryValidChart(unittest.TestCase):
     def test_names_are_unique(self, _, objects):
         names = [(item["kind"], item["metadata"]["name"]) for item in objects]
         self.assertEqual(len(names), len(set(names)), names)
+
+    def test_every_object_has_the_namespace_of_the_release(self):
+        # Kustomize and `helm template` add none. YAML would take this one for a number.
+        for name in GOOD:
+            values = values_of(name) | {"extraObjects": [], "migration": {"enabled": True}}
+            rendered = chart.render(values, name="demo", namespace="2027", is_upgrade=True)
+            texts = [text for path, text in rendered.items() if not path.endswith("NOTES.txt")]
+            for item in filter(None, yaml.load_all("\n---\n".join(texts), Loader)):
+                self.assertEqual(item["metadata"].get("namespace"), "2027", (name, item["kind"], item["metadata"]["name"]))
 
     @for_each_good_chart
     def test_containers_have_minimal_privileges(self, values, objects):
@@ -297,6 +307,28 @@ class InvalidValues(unittest.TestCase):
                     render(path.stem)
                 self.assertIn(expected, str(raised.exception))
                 self.assertNotIn("sw0rdfish", str(raised.exception), "the message contains a secret")
+
+
+class Subchart(unittest.TestCase):
+    def deployments(self, values: dict[str, object]) -> list[str]:
+        """Renders a chart that depends on this one, and returns the templates of its Deployments."""
+        parent = Path(self.enterContext(tempfile.TemporaryDirectory())) / "platform"
+        shutil.copytree(TOP / CHART, parent / "charts/recadero")
+        dependency = {"name": "recadero", "version": "*", "condition": "recadero.enabled"}
+        metadata = {"apiVersion": "v2", "name": "platform", "version": "1.0.0", "dependencies": [dependency]}
+        (parent / "Chart.yaml").write_text(yaml.safe_dump(metadata))
+        values = {"recadero": values_of("good-minimal") | values}
+        rendered = helm.Chart.load(str(parent)).render(values, name="demo", is_install=True)
+        return [path for path in rendered if path.endswith("deployment.yaml")]
+
+    def test_the_parent_turns_it_on_and_off(self) -> None:
+        self.assertEqual(self.deployments({"enabled": True}), ["platform/charts/recadero/templates/deployment.yaml"])
+        self.assertEqual(self.deployments({"enabled": False}), [])
+
+    def test_typos_are_still_refused(self) -> None:
+        for typo in ({"enabeld": True}, {"enabled": "no"}, {"config": {"enabled": True}}):
+            with self.subTest(values=typo), self.assertRaisesRegex(helm.HelmError, "enab"):
+                self.deployments(typo)
 
 
 class NetworkPolicyAndGuard(unittest.TestCase):

@@ -2,6 +2,7 @@
 
 {{- define "recadero.objectMetadata" -}}
 name: {{ .name }}
+namespace: {{ quote .root.Release.Namespace }}
 labels:
   {{- include "recadero.labels" .root | nindent 2 }}
 {{- with .annotations }}

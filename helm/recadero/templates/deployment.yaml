@@ -13,6 +13,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ $of.name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" $ "labels" (dict "app.kubernetes.io/component" $component)) | nindent 4 }}
   {{- with $values.deploymentAnnotations }}

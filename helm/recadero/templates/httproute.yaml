@@ -5,6 +5,7 @@ apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
 metadata:
   name: {{ include "recadero.fullname" $ }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" $ "labels" .labels) | nindent 4 }}
   {{- with .annotations }}

@@ -6,6 +6,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ include "recadero.fullname" $ }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" $ "labels" .labels) | nindent 4 }}
   {{- with .annotations }}

@@ -9,6 +9,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ include "recadero.fullname" . }}-migration
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" . | nindent 4 }}
   annotations:

@@ -20,6 +20,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "recadero.fullname" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" $ "labels" .Values.prometheusRule.labels) | nindent 4 }}
 spec:
@@ -63,6 +64,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $fullname }}-{{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" $ "labels" $.Values.dashboards.labels) | nindent 4 }}
   {{- with $.Values.dashboards.annotations }}

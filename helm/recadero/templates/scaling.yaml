@@ -6,6 +6,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $of.name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" $ | nindent 4 }}
 spec:
@@ -32,6 +33,7 @@ apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: {{ include "recadero.scaled" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" . | nindent 4 }}
 spec:
@@ -63,6 +65,7 @@ apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
   name: {{ include "recadero.scaled" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" . | nindent 4 }}
 spec:

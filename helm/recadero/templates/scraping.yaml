@@ -13,6 +13,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "recadero.fullname" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" . "labels" .Values.serviceMonitor.labels) | nindent 4 }}
 spec:
@@ -32,6 +33,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "recadero.fullname" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" . "labels" .Values.serviceMonitor.labels) | nindent 4 }}
 spec:

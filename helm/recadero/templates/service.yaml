@@ -4,6 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "recadero.fullname" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" . "labels" .Values.service.labels) | nindent 4 }}
   {{- with .Values.service.annotations }}
@@ -34,6 +35,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "recadero.job" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labelsWith" (dict "root" . "labels" (dict "app.kubernetes.io/component" "ops")) | nindent 4 }}
 spec:

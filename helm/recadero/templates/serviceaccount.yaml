@@ -4,6 +4,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ include "recadero.serviceAccount" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}

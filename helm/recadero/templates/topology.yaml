@@ -33,6 +33,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" $ | nindent 4 }}
   annotations:
@@ -49,6 +50,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" $ | nindent 4 }}
   annotations:
@@ -63,6 +65,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" . | nindent 4 }}
   annotations:

@@ -17,6 +17,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-trial-rabbitmq
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" . | nindent 4 }}
 data:
@@ -28,6 +29,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-trial-{{ $server }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" $ | nindent 4 }}
 spec:
@@ -43,6 +45,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ $name }}-trial-{{ $server }}
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "recadero.labels" $ | nindent 4 }}
 spec:

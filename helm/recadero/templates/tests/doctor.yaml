@@ -8,6 +8,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "recadero.fullname" . }}-test
+  namespace: {{ quote $.Release.Namespace }}
   {{- include "recadero.podMetadata" (merge (dict "annotations" (dict
     "helm.sh/hook" "test"
     "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded"
