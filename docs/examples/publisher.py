@@ -23,8 +23,11 @@ def publish(channel, event_type, event_id, event):
             delivery_mode=pika.DeliveryMode.Persistent,
             content_type="application/json",
             message_id=event_id,
-            # Optional: makes the delivery part of your trace.
-            headers={"workspace_id": WORKSPACE, "traceparent": f"00-{secrets.token_hex(16)}-{secrets.token_hex(8)}-01"},
+            headers={
+                "workspace_id": WORKSPACE,
+                # Optional: makes the delivery part of your trace.
+                "traceparent": f"00-{secrets.token_hex(16)}-{secrets.token_hex(8)}-01",
+            },
         ),
         # Raise an error if no queue is bound to the exchange.
         mandatory=True,

@@ -14,6 +14,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import urllib.error
 import urllib.parse
@@ -57,6 +58,27 @@ def get(url, **headers):
     """Returns the body of a response. Raises the exceptions of urllib."""
     with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=10) as response:
         return response.read().decode()
+
+
+def start_name_server() -> str:
+    """Starts a name server that knows no name, for `recadero doctor`, and returns its address."""
+    server = socket.socket(type=socket.SOCK_DGRAM)
+    server.bind(("127.0.0.1", 0))
+
+    def answer() -> None:
+        while True:
+            query, client = server.recvfrom(512)
+            # The query with the flags of a response and the code NXDOMAIN.
+            server.sendto(query[:2] + b"\x81\x83" + query[4:], client)
+
+    threading.Thread(target=answer, daemon=True).start()
+    return f"127.0.0.1:{server.getsockname()[1]}"
+
+
+def prepare_production(folder: Path) -> Path:
+    """Creates the files of docs/operations/production.md, with new passwords, in a new folder."""
+    subprocess.run([TOP / "deploy/production/prepare", folder], check=True, capture_output=True)
+    return folder
 
 
 def until(what, condition):

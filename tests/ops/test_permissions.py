@@ -1,30 +1,32 @@
 """Starts RabbitMQ and Redis with exactly the users in deploy/rabbitmq/users.json and deploy/redis/users.conf, and runs
-every role, in a process of its own, and every command with them."""
+every role, in a process of its own, and every command with them. deploy/production/prepare gives them passwords."""
 
 import json
 import re
 import subprocess
 import unittest
 
-from project import TOP, load, read
-from servers import BINARY, PATIENCE_SECONDS, Site, free_port, get, until
+from servers import BINARY, PATIENCE_SECONDS, Site, free_port, get, prepare_production, start_name_server, until
 
-PASSWORDS = {user["name"]: user["password"] for user in load("deploy/rabbitmq/users.json")["users"]}
-USERS = read("deploy/redis/users.conf")
 # Commands that use neither server, or the HTTP API alone. test_names.py checks the list of all commands.
 WITHOUT_SERVERS = {"dev", "listen", "openapi", "asyncapi", "completions", "man", "scripts"}
 
 
 class Restricted(Site):
-    rabbitmq_files = Site.rabbitmq_files | {"definitions": TOP / "deploy/rabbitmq/users.json"}
-    redis_options = ("--include", TOP / "deploy/redis/users.conf")
-    redis_login = ("--no-auth-warning", "--pass", re.search(r"user default on >(\S+)", USERS)[1])
+    def __init__(self, watched):
+        super().__init__(watched)
+        folder = prepare_production(self.etc / "production")
+        self.passwords = {user["name"]: user["password"] for user in json.loads((folder / "users.json").read_text())["users"]}
+        self.redis_passwords = dict(re.findall(r"^user (\w+) on >(\S+)", (folder / "redis.conf").read_text(), re.M))
+        self.rabbitmq_files = Site.rabbitmq_files | {"definitions": folder / "users.json"}
+        self.redis_options = ("--include", folder / "redis.conf")
+        self.redis_login = ("--no-auth-warning", "--pass", self.redis_passwords["default"])
 
     def amqp(self, user):
-        return f"amqp://{user}:{PASSWORDS[user]}@127.0.0.1:{self.ports['amqp']}/%2f"
+        return f"amqp://{user}:{self.passwords[user]}@127.0.0.1:{self.ports['amqp']}/%2f"
 
     def environment(self):
-        password = re.search(r"user recadero on >(\S+)", USERS)[1]
+        password = self.redis_passwords["recadero"]
         return super().environment() | {
             "RECADERO_AMQP_URL": self.amqp("recadero"),
             "RECADERO_REDIS_URL": f"redis://recadero:{password}@127.0.0.1:{self.ports['redis']}",
@@ -86,7 +88,7 @@ class Permissions(unittest.TestCase):
         self.assertIn("over-http", run("events", "list", "--workspace", "demo", **api))
         run("archive", "clean")
         run("health")
-        run("doctor")
+        run("doctor", "--management-url", site.url("management"), RECADERO_NAME_SERVERS=start_name_server())
         run("keys", "rotate")
         run("migrate")
         run("adopt")

@@ -2,12 +2,12 @@
 
 import json
 import os
-import re
 import subprocess
 import unittest
+from pathlib import Path
 
-from project import TOP, load, read
-from servers import PATIENCE_SECONDS, Site, free_port, until
+from project import TOP
+from servers import PATIENCE_SECONDS, Site, free_port, prepare_production, until
 
 
 class Node(Site):
@@ -65,21 +65,28 @@ class Restarts(unittest.TestCase):
         # An operator may copy the whole folder.
         node.rabbitmq_files = {path.name: path for path in (TOP / "deploy/rabbitmq").iterdir()}
         node.start()
-        definitions = load("deploy/rabbitmq/users.json")
-        for user in definitions["users"]:
-            user["password"] = f"new-{user['name']}"
-        (node.etc / "users.json").write_text(json.dumps(definitions))
-        section = read("docs/operations/servers.md").partition("\n## Users\n")[2]
-        node.shell(re.search(r"^```sh\n(.*?)^```", section, re.M | re.S)[1])
-        # The import continues after its command has ended.
-        until("the import", lambda: len(node.listed("list_permissions")) == len(definitions["permissions"]))
+        folder = prepare_production(node.etc / "production")
+        users = json.loads((folder / "users.json").read_text())["users"]
+        passwords = {user["name"]: user["password"] for user in users}
+
+        def import_users(file: Path) -> None:
+            node.shell(f"rabbitmqctl import_definitions <{file}")
+            # The import continues after its command has ended.
+            until("the import", lambda: {it["user"] for it in node.listed("list_permissions")} >= set(passwords))
+
+        # Whoever imports the file as it is shipped lets nobody in.
+        import_users(TOP / "deploy/rabbitmq/users.json")
+        with self.assertRaisesRegex(AssertionError, "refused"):
+            node.command("topology", environment=node.login("recadero-topology", ""))
+        import_users(folder / "users.json")
+        node.shell("rabbitmqctl delete_user guest")
         node.restart()
 
         tags = {user["user"]: user["tags"] for user in node.listed("list_users")}
-        self.assertEqual(tags, {user["name"]: [] for user in definitions["users"]})
+        self.assertEqual(tags, {user["name"]: user["tags"].split() for user in users})
         queues = {"RECADERO_AMQP_QUEUES": "3"}
-        node.command("topology", environment=queues | node.login("recadero-topology", "new-recadero-topology"))
-        node.command("topology", "--check", environment=queues | node.login("recadero", "new-recadero"))
+        node.command("topology", environment=queues | node.login("recadero-topology", passwords["recadero-topology"]))
+        node.command("topology", "--check", environment=queues | node.login("recadero", passwords["recadero"]))
 
     def test_the_server_of_compose_starts_on_a_new_volume_and_on_a_used_one(self):
         node = self.enterContext(Node())
