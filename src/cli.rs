@@ -21,9 +21,11 @@ pub mod publish;
 mod rejected;
 mod scripts;
 pub mod serve;
+mod tokens;
 pub mod topology;
 mod unknown_variables;
 mod unreachable;
+mod workspaces;
 
 use std::process::ExitCode;
 
@@ -63,6 +65,8 @@ enum Command {
     Rejected(rejected::Options),
     Health(health::Options),
     Doctor(doctor::Options),
+    Workspaces(workspaces::Options),
+    Tokens(tokens::Options),
     Endpoints(endpoints::Options),
     Events(events::Options),
     Archive(archive::Options),
@@ -81,7 +85,7 @@ enum Command {
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Try it out", &["dev", "publish", "listen"]),
     ("Run the service", &["serve", "doctor", "health", "topology", "migrate", "adopt"]),
-    ("Manage and measure it", &["endpoints", "events", "rejected", "archive", "keys", "bench"]),
+    ("Manage and measure it", &["workspaces", "tokens", "endpoints", "events", "rejected", "archive", "keys", "bench"]),
     ("Generate documents", &["openapi", "asyncapi", "scripts", "completions", "man"]),
 ];
 
@@ -136,6 +140,8 @@ pub fn main() -> ExitCode {
         Command::Rejected(options) => rejected::run(options),
         Command::Health(options) => health::run(options),
         Command::Doctor(options) => doctor::run(options),
+        Command::Workspaces(options) => workspaces::run(options),
+        Command::Tokens(options) => tokens::run(options),
         Command::Endpoints(options) => endpoints::run(options),
         Command::Events(options) => events::run(options),
         Command::Archive(options) => archive::run(options),

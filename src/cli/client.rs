@@ -9,8 +9,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_http::Trust;
-use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
-use reqwest::{Method, StatusCode};
+use reqwest::header::{CONTENT_TYPE, IF_NONE_MATCH, RETRY_AFTER};
+use reqwest::{Method, RequestBuilder, StatusCode};
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -116,13 +116,22 @@ impl Client {
 
     /// Sends a request, and returns the body of the response. Every status other than 2xx is a [`Refusal`].
     pub async fn send(&self, method: Method, path: &str, body: Option<&Value>) -> anyhow::Result<Bytes> {
+        self.execute(self.prepare(method.clone(), path, body), &method, path).await
+    }
+
+    fn prepare(&self, method: Method, path: &str, body: Option<&Value>) -> RequestBuilder {
         // A workspace's id can have these, which some proxies refuse or change.
         let encoded = path.replace('|', "%7C").replace('+', "%2B");
         let url = format!("{}{encoded}", self.base.as_str().trim_end_matches('/'));
-        let mut request = self.http.request(method.clone(), url).bearer_auth(self.token.as_str());
+        let mut request = self.http.request(method, url).bearer_auth(self.token.as_str());
         if let Some(body) = body {
             request = request.header(CONTENT_TYPE, "application/json").body(body.to_string());
         }
+        request
+    }
+
+    /// The method and the path are for errors.
+    async fn execute(&self, request: RequestBuilder, method: &Method, path: &str) -> anyhow::Result<Bytes> {
         let response = request.send().await.map_err(|error| anyhow!("{}", unreachable(&self.base, &error)))?;
         let status = response.status();
         let seconds = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
@@ -149,6 +158,22 @@ impl Client {
     /// Asks for a change, and returns the response.
     pub async fn post(&self, path: &str, body: &Value) -> anyhow::Result<Record> {
         Record::parse(&self.send_patiently(Method::POST, path, Some(body)).await?)
+    }
+
+    /// Changes some fields of a resource, and returns it.
+    pub async fn patch(&self, path: &str, body: &Value) -> anyhow::Result<Record> {
+        Record::parse(&self.send_patiently(Method::PATCH, path, Some(body)).await?)
+    }
+
+    /// Creates a resource, and returns it. If it exists, the API refuses with the status 412.
+    pub async fn put_if_absent(&self, path: &str, body: &Value) -> anyhow::Result<Record> {
+        let request = self.prepare(Method::PUT, path, Some(body)).header(IF_NONE_MATCH, "*");
+        Record::parse(&self.execute(request, &Method::PUT, path).await?)
+    }
+
+    /// A link to a path of the service. It leaves out any credentials in the URL of the API.
+    pub fn link(&self, path: &str) -> String {
+        format!("{}{}{path}", self.base.origin().ascii_serialization(), self.base.path().trim_end_matches('/'))
     }
 
     /// Retrieves one page of a list.

@@ -13,6 +13,7 @@ use crate::service::{Service, StoreKind};
 
 promises! {
     a_workspace_can_be_created_changed_and_deleted,
+    a_put_with_if_none_match_creates_a_workspace_and_replaces_none,
     a_patch_changes_only_the_fields_that_are_sent_and_null_resets_one,
     concurrent_patches_of_different_fields_all_take_effect,
     a_deletion_answers_204_if_the_client_prefers_a_minimal_response,
@@ -44,6 +45,16 @@ async fn a_workspace_can_be_created_changed_and_deleted(kind: StoreKind) {
     let receipt = json!({"started_at": now, "ended_at": now, "endpoints": 0, "waiting_events": 0});
     assert_eq!((deleted.status, deleted.body), (200, receipt));
     assert!(service.delete("/v1/workspaces/w.1").await.problem().starts_with("404 not_found "));
+}
+
+async fn a_put_with_if_none_match_creates_a_workspace_and_replaces_none(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let create = async |body| service.send_with("PUT", "/v1/workspaces/w", "If-None-Match: *\r\n", body).await;
+    let (first, second) = tokio::join!(create(r#"{"plan":"free"}"#), create(r#"{"plan":"advanced"}"#));
+    let (created, refused) = if first.status == 200 { (first, second) } else { (second, first) };
+    assert!(refused.problem().starts_with("412 conflict "), "{}", refused.text);
+    assert_eq!(create(r#"{"plan":"enterprise"}"#).await.status, 412);
+    assert_eq!(service.get("/v1/workspaces/w").await.body, created.body);
 }
 
 /// A value for each setting that differs from its default.

@@ -2,6 +2,7 @@
 
 mod bench;
 mod commands;
+mod customers;
 mod daily_work;
 pub mod dev;
 pub mod doctor;

@@ -31,6 +31,7 @@ class Restricted(Site):
             "RECADERO_AMQP_URL": self.amqp("recadero"),
             "RECADERO_REDIS_URL": f"redis://recadero:{password}@127.0.0.1:{self.ports['redis']}",
             "RECADERO_DECLARE": "false",
+            "RECADERO_TOKEN_KEYS": "k" * 32,
             "RECADERO_ARCHIVE_URL": (self.etc / "archive").as_uri(),
             "RECADERO_ARCHIVE_INTERVAL": "1s",
             "RECADERO_ENCRYPTION_KEYS": f"a:{'A' * 43}=",
@@ -82,6 +83,8 @@ class Permissions(unittest.TestCase):
         until("a message to recadero.outcomes", lambda: sent.search(get(f"http://{site.addresses['notifier']}/metrics")))
 
         api = {"RECADERO_API_URL": site.url("api"), "RECADERO_API_TOKEN": site.environment()["RECADERO_ADMIN_TOKENS"]}
+        self.assertIn("ana@acme.test", run("workspaces", "set", "demo", "--notify", "ana@acme.test", **api))
+        self.assertIn("rwt_", run("tokens", "create", "--workspace", "demo", **api))
         file.write_text(run("endpoints", "export", **api))
         run("endpoints", "apply", "--file", str(file), **api)
         until("the archive", lambda: "over-http" in run("archive", "export"))

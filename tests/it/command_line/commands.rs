@@ -16,7 +16,7 @@ use crate::rig::receiver::Receiver;
 use crate::rig::until;
 use crate::service::{Service, TIMEOUT};
 
-const COMMANDS: [&str; 15] = [
+const COMMANDS: [&str; 17] = [
     "serve",
     "dev",
     "publish",
@@ -25,6 +25,8 @@ const COMMANDS: [&str; 15] = [
     "rejected",
     "health",
     "doctor",
+    "workspaces",
+    "tokens",
     "endpoints",
     "events",
     "keys",

@@ -56,7 +56,7 @@ codes! {
     NotFound = "not_found", [StatusCode::NOT_FOUND];
     "the route does not support this method"
     MethodNotAllowed = "method_not_allowed", [StatusCode::METHOD_NOT_ALLOWED];
-    "another request changed the resource, or its state does not allow this; 412 if `If-Match` does not match"
+    "another request changed the resource, or its state does not allow this; 412 if `If-Match` or `If-None-Match` fails"
     Conflict = "conflict", [StatusCode::CONFLICT, StatusCode::PRECONDITION_FAILED];
     "a limit, such as the number of endpoints, is reached"
     LimitReached = "limit_reached", [StatusCode::CONFLICT];

@@ -3,6 +3,10 @@
 //!
 //! The tag of an endpoint is the version of its configuration. Its backlog and last attempt do not change the tag: no
 //! client can overwrite them. If the tag does not match, the response is 412, as in RFC 9110, with the code `conflict`.
+//!
+//! `If-None-Match: *` does the same for two clients that create a workspace.
+
+use std::convert::Infallible;
 
 use axum::Json;
 use axum::extract::FromRequestParts;
@@ -64,6 +68,30 @@ impl<S: Send + Sync> FromRequestParts<S> for IfMatch {
         let values: Vec<_> = parts.headers.get_all(header::IF_MATCH).iter().collect();
         let text = values.iter().map(|value| value.to_str().unwrap_or("?")).collect::<Vec<_>>().join(",");
         Ok(Self((!values.is_empty()).then_some(text)))
+    }
+}
+
+/// Whether the client only wants to create a workspace. Other values than `*` match nothing, because it has no tag.
+#[derive(IntoParams)]
+#[into_params(names("If-None-Match"), parameter_in = Header)]
+pub(crate) struct IfNoneMatch(
+    /// With `*`, nothing is changed if the workspace already has settings.
+    #[param(nullable = false)]
+    Option<String>,
+);
+
+impl IfNoneMatch {
+    pub fn is_any(&self) -> bool {
+        self.0.as_deref() == Some("*")
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for IfNoneMatch {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self, Infallible> {
+        let value = parts.headers.get(header::IF_NONE_MATCH).and_then(|value| value.to_str().ok());
+        Ok(Self(value.map(str::to_owned)))
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::Response;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::clock::rfc3339;
@@ -24,6 +25,7 @@ use utoipa::ToSchema;
 use crate::access::auth::{Admin, Staff};
 use crate::document::schemas;
 use crate::request::body::{Body, Integer, integer_or_null, not_null, patch_or_default};
+use crate::request::conditional::IfNoneMatch;
 use crate::request::fields;
 use crate::request::page::{Page, PageParams, Params};
 use crate::request::path::WorkspacePath;
@@ -279,17 +281,26 @@ pub async fn list(
     path = "/v1/workspaces/{workspace}",
     operation_id = "set_workspace",
     tag = "Workspaces",
-    params(WorkspacePath),
+    params(WorkspacePath, IfNoneMatch),
     request_body = Settings,
-    responses((status = 200, body = WorkspaceView)),
+    responses(
+        (status = 200, body = WorkspaceView),
+        (status = 412, description = "`conflict`: `If-None-Match` is `*`, and the workspace already has settings",
+            body = problem::Body, content_type = "application/problem+json"),
+    ),
 )]
-pub async fn put(
+pub(crate) async fn put(
     State(service): State<Arc<Service>>,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
+    if_none_match: IfNoneMatch,
     Body(settings): Body<Settings>,
 ) -> Result<Json<WorkspaceView>, Problem> {
-    let state = service.set_workspace(&workspace, settings).await?;
+    let state = if if_none_match.is_any() {
+        service.create_workspace(&workspace, settings).await?
+    } else {
+        service.set_workspace(&workspace, settings).await?
+    };
     Ok(Json(WorkspaceView::new(workspace, state)))
 }
 
@@ -422,6 +433,19 @@ impl Service {
         self.prepare_workspace_change(workspace, &before, &record).await?;
         self.store.put_workspace(workspace, &record).await?;
         Ok(self.state_of(Some(record)))
+    }
+
+    /// Stores the first settings of a workspace. Of two concurrent requests, one fails.
+    async fn create_workspace(&self, workspace: &WorkspaceId, settings: Settings) -> Result<WorkspaceState, Problem> {
+        let record = settings.check(&self.policy.plans)?;
+        if self.store.workspace(workspace).await?.is_none() {
+            self.prepare_workspace_change(workspace, &Workspace::default(), &record).await?;
+            if self.store.put_workspace_if(workspace, None, &record).await? {
+                return Ok(self.state_of(Some(record)));
+            }
+        }
+        let detail = "this workspace already has settings; change them with PATCH";
+        Err(Problem::new(Code::Conflict, detail).with_status(StatusCode::PRECONDITION_FAILED))
     }
 
     /// Changes some settings of an existing workspace, without undoing a concurrent change of the others.
