@@ -35,7 +35,7 @@ Examples:
 
 /// Continue with the data that Redis has now, after a loss or a restored backup
 ///
-/// It takes the options of `serve`, and needs Redis. Processes that wait for the lost data continue within seconds.
+/// It needs Redis. Processes that wait for the lost data continue within seconds.
 /// If the command is interrupted, they wait until you run it again.
 ///
 /// Sequence numbers jump, so that none is used twice. All workspace tokens, staff tokens and sessions end. Admin tokens
@@ -45,7 +45,7 @@ Examples:
 /// tokens work while the processes wait.
 #[derive(clap::Args, Clone)]
 #[command(mut_args = hide_unless_own_or_server)]
-#[command(after_help = format!("{TAKES_ALL_OPTIONS}\n\n{EXAMPLES}"), after_long_help = EXAMPLES)]
+#[command(after_help = format!("{TAKES_ALL_OPTIONS}\n\n{EXAMPLES}"))]
 pub struct Options {
     #[command(flatten)]
     serve: ServeOptions,

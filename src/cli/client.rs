@@ -47,14 +47,14 @@ pub struct Api {
     #[arg(long, visible_alias = "api", value_name = "URL", env = "RECADERO_API_URL")]
     #[arg(default_value = "http://127.0.0.1:8080", hide_env_values = true)]
     api_url: String,
-    /// Token for the API; a staff token or a workspace token works within its scopes
+    /// Token for the API, which is required; a staff token or a workspace token works within its scopes
     #[arg(long, visible_alias = "token", value_name = "TOKEN", env = "RECADERO_API_TOKEN", hide_env_values = true)]
-    api_token: String,
+    api_token: Option<String>,
 }
 
 impl Api {
     pub fn client(&self) -> anyhow::Result<Client> {
-        Client::new(api_url(&self.api_url)?, ApiToken::parse(&self.api_token)?)
+        Client::new(api_url(&self.api_url)?, ApiToken::required(self.api_token.as_deref())?)
     }
 }
 

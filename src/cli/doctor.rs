@@ -35,7 +35,7 @@ const PLACEHOLDERS: [(&str, &str); 2] =
 /// the notifier. If no process runs at all, the roles are not checked. A length limit on a queue is a problem, or a
 /// warning if the queue uses `reject-publish`.
 #[derive(clap::Args, Clone)]
-#[command(mut_args = hide_unless_own_or_server, after_help = TAKES_ALL_OPTIONS, after_long_help = "")]
+#[command(mut_args = hide_unless_own_or_server, after_help = TAKES_ALL_OPTIONS)]
 pub struct Options {
     #[command(flatten)]
     serve: ServeOptions,

@@ -120,7 +120,7 @@ pub struct Options {
     /// After the computer has slept or the API was unavailable, the command continues with the next event. It warns
     /// about events that the archive lacks, and exits when its token stops being valid.
     #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace), help_heading = FOLLOWING)]
-    #[arg(requires = "api_token", conflicts_with_all = ["addr", "status", "delay", "reject_invalid"])]
+    #[arg(conflicts_with_all = ["addr", "status", "delay", "reject_invalid"])]
     workspace: Option<WorkspaceId>,
     /// URL of the API
     // It is parsed later: without --workspace, its variable must not matter.
@@ -191,9 +191,10 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         format: if options.json { Format::Json } else { Format::Text(Style::of_stdout()) },
         clock: Clock::system(),
     };
-    if let (Some(workspace), Some(token)) = (options.workspace, options.api_token) {
+    if let Some(workspace) = options.workspace {
+        let token = ApiToken::required(options.api_token.as_deref())?;
         let url = api_url(&options.api_url)?;
-        return super::block_on(follow::run(Client::new(url, ApiToken::parse(&token)?)?, workspace, listener));
+        return super::block_on(follow::run(Client::new(url, token)?, workspace, listener));
     }
     super::block_on(async {
         // The first process of a container ignores the signals for which it has no handler.

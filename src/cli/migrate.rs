@@ -27,10 +27,10 @@ Examples:
 
 /// Bring the data in Redis to the newest format
 ///
-/// It takes the options of `serve`, and only needs Redis. It can be interrupted at any point and run again. It refuses to
+/// It only needs Redis. It can be interrupted at any point and run again. It refuses to
 /// run while it can see a process of an earlier release.
 ///
-/// From formats 3 to 6: upgrade all processes first. Events flow while the format is raised. There is no way back.
+/// From format 3 or later: upgrade all processes first. Events flow while the format is raised. There is no way back.
 ///
 /// From format 1: stop all processes first; events wait in RabbitMQ. The data is copied to new keys, and the old ones stay
 /// until --clean.
@@ -38,7 +38,7 @@ Examples:
 /// If two migrations run at once, the earlier one fails.
 #[derive(clap::Args, Clone)]
 #[command(mut_args = hide_unless_own_or_server)]
-#[command(after_help = format!("{TAKES_ALL_OPTIONS}\n\n{EXAMPLES}"), after_long_help = EXAMPLES)]
+#[command(after_help = format!("{TAKES_ALL_OPTIONS}\n\n{EXAMPLES}"))]
 pub struct Options {
     /// Say what would be done and how much memory it needs, and change nothing
     #[arg(long)]

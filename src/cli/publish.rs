@@ -18,6 +18,7 @@ use url::Url;
 
 use self::destination::{Destination, UnknownType};
 use self::source::Source;
+use super::output;
 use crate::command::UsageError;
 use crate::config::{AmqpOptions, EventRuleOptions, SourcesOptions};
 use crate::input::flags::{self, ApiToken, Cleaned};
@@ -28,6 +29,8 @@ const BATCH_EVENTS_MAX: usize = 256;
 const BATCHES_PER_SECOND: u32 = 20;
 /// The interval of progress messages.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+
+const DEFAULT_WORKSPACE: &str = "demo";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -47,9 +50,9 @@ Examples:
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
-    /// Workspace to publish as
-    #[arg(long, default_value = "demo", value_parser = Cleaned(flags::workspace), help_heading = EVENTS)]
-    workspace: WorkspaceId,
+    /// Workspace to publish as; defaults to demo
+    #[arg(long, value_parser = Cleaned(flags::workspace), help_heading = EVENTS)]
+    workspace: Option<WorkspaceId>,
     /// Event type of the samples; without it, all types with a sample take turns
     ///
     /// It can be a standard type, one of --event-types-file, or with --api-url one that the service accepts.
@@ -82,7 +85,7 @@ pub struct Options {
     /// Unlike other commands, this one does not read RECADERO_API_URL.
     // It has no variable: one that is set for `recadero endpoints` must not change where events go.
     #[arg(long = "api-url", visible_alias = "api", value_name = "URL")]
-    #[arg(requires = "token", value_parser = flags::Unrepeated(flags::url), help_heading = HTTP)]
+    #[arg(value_parser = flags::Unrepeated(flags::url), help_heading = HTTP)]
     api: Option<Url>,
     /// Token for the API: an admin token, or one of the workspace that is not read-only
     #[arg(long = "api-token", visible_alias = "token", value_name = "TOKEN")]
@@ -104,9 +107,9 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     if options.check {
         return run_check(&options);
     }
-    let destination = match (&options.api, &options.token) {
-        (Some(api), Some(token)) => Destination::api(api, ApiToken::parse(token)?)?,
-        _ => Destination::rabbitmq(options.amqp.check("publish")?),
+    let destination = match &options.api {
+        Some(api) => Destination::api(api, ApiToken::required(options.token.as_deref())?)?,
+        None => Destination::rabbitmq(options.amqp.check("publish")?),
     };
     super::block_on(async {
         let result = publish_all(&options, &destination).await;
@@ -136,6 +139,10 @@ fn run_check(options: &Options) -> anyhow::Result<()> {
 
 async fn publish_all(options: &Options, destination: &Destination) -> anyhow::Result<()> {
     let mut source = Source::open(options).await?;
+    let workspace = options.workspace.clone().unwrap_or_else(|| {
+        eprintln!("publishing as the workspace {DEFAULT_WORKSPACE}; name another with --workspace");
+        WorkspaceId::trusted(DEFAULT_WORKSPACE)
+    });
     let mut pace = options.rate.map(|rate| {
         let batch_size = batch_size(rate);
         (batch_size, interval(Duration::from_secs_f64(batch_size as f64 / f64::from(rate))))
@@ -150,7 +157,7 @@ async fn publish_all(options: &Options, destination: &Destination) -> anyhow::Re
             }
         };
         let (events, end) = source.next_batch(max_events).await;
-        let published = destination.publish(&options.workspace, events, &mut |count| progress.add(count)).await;
+        let published = destination.publish(&workspace, events, &mut |count| progress.add(count)).await;
         if published.is_err() {
             progress.print("published and confirmed before the failure");
             return published;
@@ -196,6 +203,6 @@ impl Progress {
     fn print(&self, state: &str) {
         let seconds = (self.clock.monotonic() - self.started_at).as_secs_f64();
         let rate = self.count as f64 / seconds.max(0.001);
-        eprintln!("{} events {state}, {rate:.0} per second", self.count);
+        eprintln!("{} {state}, {rate:.0} per second", output::count(self.count, "event"));
     }
 }

@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use anyhow::bail;
 use recadero_amqp::{AmqpPublisher, AmqpRejectedMessages};
+use recadero_api::intake::rejected::RejectedView;
 use recadero_core::rejects::{LIST_MAX, RejectedMessages, Summary, replay_all};
 
-use super::output::printable;
+use super::client::Record;
+use super::output::{self, printable};
 use crate::config::{Amqp, AmqpOptions};
 use crate::input::flags::Cleaned;
 
@@ -41,6 +43,9 @@ struct List {
     /// Maximum number of messages to list
     #[arg(long, default_value = "100", value_parser = Cleaned(clap::value_parser!(u32).range(1..=LIST_MAX as i64)))]
     limit: u32,
+    /// Print one line of JSON for each message, with the fields of the API
+    #[arg(long)]
+    json: bool,
 }
 
 /// Publish rejected messages again
@@ -58,12 +63,13 @@ struct Replay {
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
         Command::List(options) => with_rejects(&options.amqp.check("rejected")?, async |rejects, _| {
-            for summary in rejects.summaries(0, options.limit as usize, &|message| Summary::of(message, None)).await? {
-                let workspace = summary.workspace.as_deref().unwrap_or("-");
-                let message_id = summary.message_id.as_deref().unwrap_or("-");
-                let cells =
-                    [&summary.id, &summary.reason, &summary.routing_key, workspace, message_id, &summary.detail];
-                println!("{}", cells.map(printable).join("\t"));
+            let summaries = rejects.summaries(0, options.limit as usize, &|message| Summary::of(message, None)).await?;
+            if summaries.is_empty() {
+                eprintln!("no rejected messages");
+            }
+            for summary in summaries {
+                let line = if options.json { json_line(summary)? } else { columns(&summary) };
+                output::print(&format!("{line}\n"))?;
             }
             Ok(())
         }),
@@ -79,6 +85,17 @@ pub fn run(options: Options) -> anyhow::Result<()> {
             Ok(())
         }),
     }
+}
+
+fn columns(summary: &Summary) -> String {
+    let workspace = summary.workspace.as_deref().unwrap_or("-");
+    let message_id = summary.message_id.as_deref().unwrap_or("-");
+    let cells = [&summary.id, &summary.reason, &summary.routing_key, workspace, message_id, &summary.detail];
+    cells.map(printable).join("\t")
+}
+
+fn json_line(summary: Summary) -> anyhow::Result<String> {
+    Ok(Record::parse(&serde_json::to_vec(&RejectedView::from(summary))?)?.json_line())
 }
 
 /// Runs an operation on the rejected messages, and closes the connections even if it fails.

@@ -105,17 +105,18 @@ fn hide_unless_first(option: clap::Arg) -> clap::Arg {
     option.hide_short_help(!is_first)
 }
 
-/// The end of `-h` for the other commands that take the options of `serve`.
-pub(super) const TAKES_ALL_OPTIONS: &str = "It takes all options and variables of `serve`. `--help` lists them.";
+/// The end of the help for the other commands that take the options of `serve`.
+pub(super) const TAKES_ALL_OPTIONS: &str = "It takes all options and variables that `recadero serve --help` lists.";
 
-/// The options of `serve` that `-h` shows for those commands.
+/// The options of `serve` that the help of those commands shows.
 const SERVER_OPTIONS: [&str; 3] = ["amqp-url", "redis-url", "archive-url"];
 
-/// Leaves the other options of `serve` out of `-h`. Unlike a command's own flags, they have variables.
+/// Leaves the other options of `serve` out of the help. Unlike a command's own flags, they have variables.
 pub(super) fn hide_unless_own_or_server(option: clap::Arg) -> clap::Arg {
     let is_own = option.get_env().is_none();
     let is_server = option.get_long().is_some_and(|flag| SERVER_OPTIONS.contains(&flag));
-    option.hide_short_help(!is_own && !is_server)
+    let is_hidden = !is_own && !is_server;
+    option.hide_short_help(is_hidden).hide_long_help(is_hidden)
 }
 
 /// Runs the service until a signal stops it.

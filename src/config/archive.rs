@@ -24,7 +24,8 @@ pub struct ArchiveOptions {
     ///
     /// Give all processes the same options for the archive. One without the URL warns and cannot read the archive, but
     /// its records are archived too.
-    #[arg(long, env = "RECADERO_ARCHIVE_URL", value_name = "URL", value_parser = Location::parse)]
+    #[arg(long, env = "RECADERO_ARCHIVE_URL", hide_env_values = true, value_name = "URL")]
+    #[arg(value_parser = Location::parse)]
     pub archive_url: Option<Location>,
     /// How long the archive keeps events and attempts
     #[arg(long, env = "RECADERO_ARCHIVE_RETENTION", value_name = "DURATION")]

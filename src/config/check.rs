@@ -7,7 +7,7 @@ use recadero_core::ids::EventType;
 use recadero_core::parsing::text::check_name;
 use recadero_core::sensitive::Sensitive;
 use recadero_core::settings::policy::{ALL_PLANS, Plans};
-use recadero_notify::smtp::Sender;
+use recadero_notify::smtp::{Sender, SmtpRelay};
 use recadero_telemetry::log::check_filter;
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
@@ -180,6 +180,23 @@ pub fn origin(text: &str) -> Result<String, String> {
 
 fn is_web(url: &Url) -> bool {
     matches!(url.scheme(), "http" | "https")
+}
+
+/// Parses the URL of the SMTP server.
+pub fn smtp_url(text: &str) -> Result<SmtpRelay, String> {
+    SmtpRelay::parse(text).map_err(|error| match unencoded_smtp_password(text) {
+        Some(advice) => advice.to_owned(),
+        None => error.to_string(),
+    })
+}
+
+/// What to do if a character of the password ends the host, so that the `@` comes after it.
+pub fn unencoded_smtp_password(url: &str) -> Option<&'static str> {
+    let (_, rest) = url.split_once("://")?;
+    let (_, after_host) = rest.split_once(['/', '?', '#'])?;
+    let advice = "seems to have /, ? or # in its password; write them as %2F, %3F and %23, or use \
+                  RECADERO_SMTP_USERNAME and RECADERO_SMTP_PASSWORD, which need no encoding";
+    after_host.contains('@').then_some(advice)
 }
 
 /// Parses the sender of e-mails: `name@host` or `Name <name@host>`.

@@ -293,7 +293,8 @@ pub struct Api {
     #[arg(long, env = "RECADERO_TOKEN_KEYS", hide_env_values = true, value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::secret)]
     pub token_keys: Vec<Sensitive>,
-    /// Public URL of the console, for links in e-mails and `console_url`; with https, session cookies are secure
+    /// URL at which customers reach the service, such as https://hooks.example.com, without /console. Links in e-mails
+    /// and `console_url` begin with it; with https, session cookies are secure
     ///
     /// It can have a path, which your proxy removes. Links, redirects, /docs and the `servers` of the OpenAPI document
     /// include that path. Cookies are also secure if a trusted proxy sends `X-Forwarded-Proto: https`. The names of
@@ -646,7 +647,7 @@ pub struct Mail {
     ///
     /// A path, as in smtp://host/hooks.example.com, is the name for EHLO. The default is the machine's name if it has a dot,
     /// and otherwise the domain of the sender.
-    #[arg(long, env = "RECADERO_SMTP_URL", hide_env_values = true, value_name = "URL", value_parser = SmtpRelay::parse)]
+    #[arg(long, env = "RECADERO_SMTP_URL", hide_env_values = true, value_name = "URL", value_parser = check::smtp_url)]
     pub smtp_url: Option<SmtpRelay>,
     /// User for the SMTP server, if it is not in the URL; not percent-encoded
     #[arg(long, env = "RECADERO_SMTP_USERNAME", hide_env_values = true, value_name = "TEXT")]

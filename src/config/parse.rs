@@ -11,6 +11,8 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Command};
 use recadero_core::settings::success::SuccessRule;
 
+use super::options::YEAR;
+
 /// The error for a value that may be shown. Values that can contain a secret must not be passed to it.
 pub fn invalid(text: &str, expected: impl fmt::Display) -> String {
     format!("invalid value {text:?}: expected {expected}")
@@ -28,9 +30,12 @@ pub fn duration(range: RangeInclusive<Duration>) -> impl TypedValueParser<Value 
 
 fn duration_in(range: &RangeInclusive<Duration>, text: &str) -> Result<Duration, String> {
     let [start, end] = [*range.start(), *range.end()].map(humantime::format_duration);
+    let is_number = text.parse::<f64>().is_ok_and(f64::is_finite);
     let advice = match parse_duration(text) {
         Some(_) if text.contains('M') => "; M means months, and m minutes".to_owned(),
-        None if text.parse::<f64>().is_ok_and(f64::is_finite) => format!("; add a unit, as in {text}s"),
+        // Only the options for how long something is kept allow a year.
+        None if is_number && *range.end() >= YEAR => format!("; add a unit, as in {text}d or {text}h"),
+        None if is_number => format!("; add a unit, as in {text}s"),
         _ => String::new(),
     };
     let duration = parse_duration(text).filter(|duration| range.contains(duration));

@@ -252,6 +252,35 @@ fn flags_are_parsed_and_an_unknown_flag_is_an_error() {
 }
 
 #[test]
+fn a_retention_without_a_unit_is_taken_for_days_or_hours() {
+    let error = with(&[("archive-retention", "90")]).expect_err("no unit");
+    assert!(error.problem.ends_with("add a unit, as in 90d or 90h"), "{error}");
+}
+
+#[test]
+fn an_unencoded_smtp_password_gets_a_hint() {
+    for url in ["smtp://u:pass/word@mail:587", "smtp://u:pass#word@mail", "smtps://u:12?word@mail"] {
+        let error = with(&[("smtp-url", url), ("mail-from", "a@b.example")]).expect_err(url);
+        assert!(error.problem.contains("RECADERO_SMTP_PASSWORD") && !error.problem.contains("word@"), "{error}");
+    }
+    // The first URL is valid, with the host `u` and the port 12.
+    for (url, is_doubtful) in [("smtp://u:12/word@mail", true), ("smtp://u@corp:p%2Fw@mail/name.example", false)] {
+        let doubts = ServeOptions::from_pairs([("smtp-url", url)]).doubts();
+        assert_eq!(doubts.iter().any(|doubt| doubt.problem.contains("%2F")), is_doubtful, "{url}");
+    }
+}
+
+#[test]
+fn the_url_of_the_archive_can_come_from_a_file() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, "file:///var/lib/archive\n").expect("written");
+    let settings = with(&[("archive-url-file", file.path().to_str().expect("UTF-8"))]).expect("valid");
+    assert_eq!(settings.archive.expect("an archive").to_string(), "file:///var/lib/archive");
+    let command = ServeOptions::augment_args(clap::Command::new("serve"));
+    assert!(command.get_arguments().any(|option| option.get_env() == Some("RECADERO_ARCHIVE_URL_FILE".as_ref())));
+}
+
+#[test]
 fn the_help_lists_every_option_with_its_variable_and_default() {
     let mut command = ServeOptions::augment_args(clap::Command::new("serve"));
     let help = command.render_long_help().to_string();

@@ -134,6 +134,12 @@ impl ApiToken {
         Ok(Self(token.to_owned()))
     }
 
+    /// Parses the value of `--api-token`. If it is missing, clap's error would not name the variable.
+    pub fn required(text: Option<&str>) -> anyhow::Result<Self> {
+        let problem = "is missing; pass it or set RECADERO_API_TOKEN, for example to one of RECADERO_ADMIN_TOKENS";
+        Self::parse(text.ok_or_else(|| UsageError { option: "api-token", problem: problem.to_owned() })?)
+    }
+
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -141,6 +141,11 @@ def asyncapi():
 def commands(*command):
     text, subject = printed(*command, "--help"), " ".join(("recadero", *command))
     yield subject, "command"
+    if "`recadero serve --help` lists" in text:
+        of_serve = printed("serve", "--help")
+        # This fails if the command does not know one of the flags.
+        printed(*command, *(f"{flag}=x" for flag in re.findall(r"^ {6}(--[\w-]+) ", of_serve, re.M)), "--help")
+        text += of_serve[of_serve.index("\nOptions:") :]
     for block in re.split(r"\n(?= +(?:-\w, )?--[\w-]+)", text)[1:]:
         short, flag = re.match(r" +(?:(-\w), )?(--[\w-]+)", block).groups()
         words = " ".join(block.split())

@@ -155,6 +155,8 @@ class Commands(unittest.TestCase):
                         text = help_of(command)
                         if f"\n  {arguments.split()[0]} " in text.partition("\nCommands:")[2]:
                             text = help_of(command, arguments.split()[0])
+                        if "`recadero serve --help` lists" in text:
+                            text += help_of("serve")
                         self.assertIn(flag, text, f"{path}: recadero {command}")
 
 

@@ -6,6 +6,7 @@ use recadero_core::parsing::text::one_line;
 
 use super::Options;
 use super::source::Source;
+use crate::cli::output::count;
 
 /// The maximum number of changes that are printed for one event.
 const CHANGES_MAX: usize = 10;
@@ -15,7 +16,7 @@ const CHANGE_CHARS_MAX: usize = 300;
 /// Prints the changes of each event. Fails if there are any.
 pub async fn check(options: &Options) -> anyhow::Result<()> {
     let mut source = Source::open(options).await?;
-    let (mut checked, mut changed) = (0_u64, 0_u64);
+    let (mut checked, mut changed) = (0, 0);
     while let Some(event) = source.next().await? {
         checked += 1;
         let document = compact(&event.body).context("the event is not valid JSON")?;
@@ -33,9 +34,10 @@ pub async fn check(options: &Options) -> anyhow::Result<()> {
             println!("  and {more} more");
         }
     }
+    let checked = count(checked, "event");
     if changed > 0 {
-        bail!("{changed} of {checked} events change if a receiver parses the body and writes it again");
+        bail!("{changed} of {checked} would change if a receiver parses the body and writes it again");
     }
-    println!("{checked} events checked: none changes if a receiver parses the body and writes it again");
+    println!("{checked} checked: none changes if a receiver parses the body and writes it again");
     Ok(())
 }

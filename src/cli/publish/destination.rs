@@ -65,8 +65,10 @@ impl Destination {
                 let messages: Vec<_> = events.into_iter().map(message).collect();
                 let count = messages.len();
                 if let Err(error) = publisher.publish(messages).await {
-                    let state = "were not confirmed, but some of them may have been published";
-                    bail!("{count} events {state}: {error}");
+                    if count == 1 {
+                        bail!("1 event was not confirmed, but may have been published: {error}");
+                    }
+                    bail!("{count} events were not confirmed, but some of them may have been published: {error}");
                 }
                 confirmed(count);
             }

@@ -81,8 +81,9 @@ pub async fn check(path: &Path, count: Option<u64>, sources: &Sources, rules: &E
             );
         }
     }
-    ensure!(rejected == 0, "{rejected} of {checked} messages would be rejected");
-    println!("{checked} messages checked: none would be rejected");
+    let noun = if checked == 1 { "message" } else { "messages" };
+    ensure!(rejected == 0, "{rejected} of {checked} {noun} would be rejected");
+    println!("{checked} {noun} checked: none would be rejected");
     Ok(())
 }
 

@@ -48,6 +48,9 @@ async fn rejected_messages_can_be_listed_repeatedly_and_replayed_after_a_fix() {
         (0, 3, vec!["unknown_event_type", "order.placed", "acme", "2"])
     );
     assert_eq!(ids(&rejected(&service).await), published_ids);
+    let (_, listed) = run(&["rejected", "list", "--limit", "3", "--json"], &[amqp]).await;
+    let objects: Vec<Value> = listed.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    assert_eq!(objects, rejected(&service).await[..3]);
     let (status, output) = run(&["rejected", "replay", "0000"], &[amqp]).await;
     assert!(status == 1 && output.contains("no rejected message has the id \"0000\""), "{output}");
 

@@ -114,6 +114,26 @@ async fn usage_errors_and_failures_have_different_exit_statuses() {
     }
 }
 
+#[tokio::test]
+async fn the_error_for_a_missing_token_names_its_variable() {
+    let api = Receiver::ok().await;
+    for command in [&["endpoints", "list"][..], &["publish"], &["listen", "--workspace", "acme"]] {
+        let (status, printed) = run(&[command, &["--api-url", &api.url()]].concat(), &[]).await;
+        assert!(status == 2 && printed.contains("RECADERO_API_TOKEN"), "{command:?}: {printed}");
+    }
+    assert_eq!(api.count(), 0);
+}
+
+#[tokio::test]
+async fn publish_names_the_workspace_that_it_chooses() {
+    let api = Receiver::ok().await;
+    let publish = ["publish", "--type", "message.sent", "--count", "1", "--api-url", &api.url(), "--api-token", "t"];
+    let (status, printed) = run(&publish, &[]).await;
+    assert!(status == 0 && printed.contains("as the workspace demo") && printed.contains("1 event "), "{printed}");
+    let (status, printed) = run(&[&publish[..], &["--workspace", "demo"]].concat(), &[]).await;
+    assert!(status == 0 && !printed.contains("workspace"), "{printed}");
+}
+
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn topology_declares_the_exchanges_and_queues_and_check_only_compares_them() {
@@ -132,6 +152,7 @@ async fn topology_declares_the_exchanges_and_queues_and_check_only_compares_them
         }
     }
     assert_eq!(run(&["topology", "--check"], &[amqp]).await.0, 0);
+    assert_eq!(run(&["rejected", "list"], &[amqp]).await, (0, "no rejected messages\n".to_owned()));
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("url");
     fs::write(&file, format!("{}\n", rabbit.url())).unwrap();
@@ -245,7 +266,7 @@ async fn publish_fails_at_an_invalid_line_after_sending_those_before_it() {
     fs::write(&file, "{\"event_type\":\"comment.created\",\"event_id\":\"good\"}\n{\"no\":1}\n").unwrap();
     let amqp = ("RECADERO_AMQP_URL", service.rabbit.url());
     let (status, printed) = run(&["publish", "--file", file.to_str().unwrap()], &[amqp]).await;
-    assert!(status == 1 && printed.contains("1 events published and confirmed before the failure"), "{printed}");
+    assert!(status == 1 && printed.contains("1 event published and confirmed before the failure"), "{printed}");
     assert!(printed.contains("line 2: event_type is missing"), "{printed}");
     until_deliveries(&listener, 1).await;
 }
@@ -309,7 +330,7 @@ async fn publish_check_names_values_that_change_and_publishes_nothing() {
         "  order.id: 12345678901234567890 becomes 12345678901234567000, because it does not fit into a double; \
          publish it as a string",
         "  order.prices[1]: 2.0 becomes 2; publish it as 2, or as a string",
-        "recadero: 1 of 51 events change if a receiver parses the body and writes it again",
+        "recadero: 1 of 51 events would change if a receiver parses the body and writes it again",
     ];
     assert_eq!((status, printed.lines().collect::<Vec<_>>()), (1, expected.to_vec()));
     let (status, printed) = check(r#"{"event_type":"a.b","n":1,"n":2}"#).await;

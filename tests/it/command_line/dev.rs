@@ -165,7 +165,7 @@ async fn publish_knows_the_types_of_the_operators_file_and_of_the_service() {
         [(&["--type", "order.paid"][..], &file[..]), (&[], &file), (&["--type", "order.paid"], &[]), (&[], &[])]
     {
         let (status, printed) = publish(arguments, variables).await;
-        assert!(status == 0 && printed.contains("1 events published"), "{printed}");
+        assert!(status == 0 && printed.contains("1 event published"), "{printed}");
     }
     for request in receiver.wait_for(4, TIMEOUT).await {
         assert_eq!(request.header("x-webhook-event"), Some("order.paid"));
@@ -175,7 +175,7 @@ async fn publish_knows_the_types_of_the_operators_file_and_of_the_service() {
     let (status, printed) = publish(&["--type", "order.payed"], &[]).await;
     assert!(status == 0 && printed.contains("expected one of order.paid;"), "{printed}");
     let (status, printed) = run(&["publish", "--check", "--type", "order.paid"], &file).await;
-    assert!(status == 0 && printed.starts_with("1 events checked"), "without a service: {printed}");
+    assert!(status == 0 && printed.starts_with("1 event checked"), "without a service: {printed}");
 }
 
 #[tokio::test]

@@ -141,7 +141,8 @@ async fn commands_with_the_options_of_serve_have_a_short_help_and_accept_them_al
         let (status, short) = run(&[command, "--quota-limit", "5", "-h"], &[]).await;
         assert!(status == 0 && short.lines().count() < 48, "{short}");
         assert!(short.contains(own_flag) && short.contains("--redis-url"), "{short}");
-        assert!(run(&[command, "--help"], &[]).await.1.contains("--quota-limit"));
+        let (_, long) = run(&[command, "--help"], &[]).await;
+        assert!(long.lines().count() < 100 && long.contains("recadero serve --help"), "{long}");
     }
 }
 

@@ -238,8 +238,8 @@ pub fn on_exhausted() -> Object {
 }
 
 pub fn success() -> Schema {
-    let description = "The statuses that count as delivered: `\"200\"`, `\"2xx\"` or a list. A redirect is never followed. Without \
-        it, the operator's default applies. \
+    let description = "The statuses that count as delivered: `\"200\"`, `\"2xx\"` or a list such as `[200, 204]`. \
+        A redirect is never followed. Without it, the operator's default applies. \
         The rule also applies to test events, challenges and automatic recovery.";
     let integer = || ObjectBuilder::new().schema_type(Type::Integer);
     let status = integer().minimum(Some(*FINAL_STATUSES.start())).maximum(Some(*FINAL_STATUSES.end()));
