@@ -14,6 +14,7 @@ mod keys;
 mod listen;
 mod man;
 mod migrate;
+mod missing;
 mod openapi;
 mod output;
 mod progress;

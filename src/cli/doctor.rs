@@ -3,10 +3,14 @@
 mod archive;
 mod network;
 
+use std::time::Duration;
+
 use recadero_core::clock::Clock;
 use recadero_core::observe::finding::{Finding, Severity};
+use recadero_redis::RedisStore;
 use url::Url;
 
+use super::missing;
 use super::serve::{TAKES_ALL_OPTIONS, hide_unless_own_or_server};
 use super::serve::{startup, store_options};
 use super::unknown_variables::{UnknownVariable, unknown_variables};
@@ -16,6 +20,9 @@ use crate::input::flags;
 /// The maximum number of invalid options that are found.
 const INVALID_OPTIONS_MAX: usize = 64;
 
+/// The time limit for checking the workspaces.
+const WORKSPACES_TIME_MAX: Duration = Duration::from_secs(15);
+
 /// Values for options that are required. The other checks continue with them.
 const PLACEHOLDERS: [(&str, &str); 2] =
     [("admin-tokens", "00000000000000000000000000000000"), ("mail-from", "recadero@localhost")];
@@ -23,10 +30,10 @@ const PLACEHOLDERS: [(&str, &str); 2] =
 /// Check the configuration and everything that the service needs
 ///
 /// Checks the options, RabbitMQ (exchanges and queues, permissions, alarms, policies), Redis (version, persistence,
-/// eviction, permissions, memory, latency), whether each role works, the keys of sources, ignored event types, the
-/// archive's storage, the SMTP server, name resolution, the clock and, with `--egress`, a delivery. Run it where the service
-/// runs, with the same options and variables. It changes nothing, apart from two objects that it writes to the archive
-/// and deletes.
+/// eviction, permissions, memory, latency), whether each role works, the keys of sources, ignored event types, whether
+/// the first 500 workspaces get notices, the archive's storage, the SMTP server, name resolution, the clock and, with
+/// `--egress`, a delivery. Run it where the service runs, with the same user, options and variables. It changes nothing,
+/// apart from two objects that it writes to the archive and deletes.
 ///
 /// Prints one line for each finding, with what to do. The exit status is 0 if there are no problems, 1 if there are, and 2
 /// if the configuration is invalid. Warnings do not count.
@@ -131,16 +138,7 @@ fn describe_configuration(options: &ServeOptions, settings: &mut Settings) -> Ve
     }
     let limit = startup::apply_descriptor_limit(settings);
     findings.extend(limit.shortage(settings).map(|shortage| configuration(Severity::Warning, shortage)));
-    if settings.roles.api && settings.public_url.is_none() {
-        let text = "RECADERO_PUBLIC_URL is not set: links are relative and cookies are not secure; set it to the URL of the \
-                    console";
-        findings.push(configuration(Severity::Warning, text));
-    }
-    if settings.roles.api && settings.token_keys.is_empty() {
-        let text =
-            "RECADERO_TOKEN_KEYS is not set: customers cannot open the console; set it to a key (openssl rand -hex 32)";
-        findings.push(configuration(Severity::Warning, text));
-    }
+    findings.extend(missing::in_options(settings));
     if findings.is_empty() {
         findings.push(configuration(Severity::Ok, format!("valid for the roles {}", settings.roles.name())));
     }
@@ -167,7 +165,9 @@ async fn check_servers(options: &Options, settings: &Settings, invalid: &[Config
     };
     let redis = async {
         if is_valid("redis-") {
-            recadero_redis::inspect(store_options(&settings.store, &settings.policy), &clock).await
+            let inspected = recadero_redis::inspect(store_options(&settings.store, &settings.policy), &clock);
+            let (findings, workspaces) = tokio::join!(inspected, check_workspaces(settings));
+            findings.into_iter().chain(workspaces).collect()
         } else {
             Vec::new()
         }
@@ -178,4 +178,13 @@ async fn check_servers(options: &Options, settings: &Settings, invalid: &[Config
     let archive = archive::check(settings, is_valid("redis-"));
     let (rabbitmq, redis, archive, smtp, dns, egress) = tokio::join!(rabbitmq, redis, archive, smtp, dns, egress);
     rabbitmq.into_iter().chain(redis).chain(archive).chain(smtp).chain([dns, egress]).collect()
+}
+
+/// Other checks report why Redis cannot be read.
+async fn check_workspaces(settings: &Settings) -> Option<Finding> {
+    let check = async {
+        let store = RedisStore::open_unchanged(store_options(&settings.store, &settings.policy)).await.ok()?;
+        missing::in_workspaces(&store, &settings.policy.plans).await
+    };
+    tokio::time::timeout(WORKSPACES_TIME_MAX, check).await.ok()?
 }

@@ -53,6 +53,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use self::api_threads::ApiThreads;
+use super::missing;
 use crate::app::{self, Components};
 use crate::command::stop_on_signals_with;
 use crate::config::{ConfigError, Mail, ServeOptions, Settings, StoreSettings, open_archive};
@@ -193,6 +194,7 @@ async fn run_service(
 
     let result = match connect_store(options, &settings, &telemetry, &stop).await? {
         Some(store) => {
+            missing::log_store(store.clone(), &settings);
             store.report_roles(move || working.current());
             tokio::spawn(unmatched.watch(store.clone(), telemetry.clone()));
             tokio::spawn(ignored.write(store.clone(), Clock::system()));

@@ -8,3 +8,4 @@ pub mod dev;
 pub mod doctor;
 pub mod input;
 mod listen;
+mod missing;

@@ -3,6 +3,7 @@
 
 mod installation;
 mod memory_findings;
+mod missing;
 
 use std::time::Duration;
 
@@ -42,7 +43,7 @@ pub async fn inspect(options: Options, clock: &Clock) -> Vec<Finding> {
     let (connector, connection) = match opened.await {
         Ok(opened) => opened,
         Err(error) => {
-            return vec![finding(Severity::Problem, format!("{error}; {}", connection_advice(&error.to_string())))];
+            return vec![finding(Severity::Problem, with_advice(error.to_string()))];
         }
     };
     let address = connection.address().to_owned();
@@ -58,14 +59,16 @@ fn finding(severity: Severity, text: impl Into<String>) -> Finding {
     Finding::new(severity, SUBJECT, text)
 }
 
-/// What to do about a connection that cannot be opened.
-fn connection_advice(error: &str) -> &'static str {
-    match ["WRONGPASS", "NOAUTH", "AuthenticationFailed", "authentication failed"]
-        .iter()
-        .any(|kind| error.contains(kind))
-    {
-        true => "check the user and the password in RECADERO_REDIS_URL",
-        false => "check the host and the port in RECADERO_REDIS_URL, and that Redis is running",
+/// Adds what to do to the error of a connection that cannot be opened.
+fn with_advice(error: String) -> String {
+    let mentions = |words: &[&str]| words.iter().any(|word| error.contains(word));
+    if mentions(&["WRONGPASS", "NOAUTH", "AuthenticationFailed", "authentication failed"]) {
+        format!("{error}; check the user and the password in RECADERO_REDIS_URL")
+    } else if mentions(&["RECADERO_REDIS_CA_FILE"]) {
+        // The error has its own advice about the certificate.
+        error
+    } else {
+        format!("{error}; check the host and the port in RECADERO_REDIS_URL, and that Redis is running")
     }
 }
 
@@ -84,12 +87,13 @@ impl Inspector {
     async fn check_all(&mut self, options: &Options, clock: &Clock) -> Result<()> {
         let mut has_memory_limit = false;
         if let Some(infos) = server_checks::server_info(&mut self.connection).await? {
-            has_memory_limit = infos.iter().all(|info| memory::usage(info, options.policy.memory_max).1 > 0);
+            has_memory_limit = infos.iter().all(|info| missing::has_memory_limit(info, options.policy.memory_max));
             for info in &infos {
                 self.check_info(info);
                 let usage = memory::usage(info, options.policy.memory_max);
-                self.findings.push(memory_findings::of_usage(usage, options.policy.backlog_borrow));
+                self.findings.extend(memory_findings::of_usage(usage, options.policy.backlog_borrow));
             }
+            self.findings.extend(missing::of_primaries(&infos, options.policy.memory_max));
         }
         if options.policy.backlog_borrow {
             let stored = StoredFormat::read(&mut self.connection, &self.keys).await.ok().flatten();
@@ -217,18 +221,14 @@ impl Inspector {
     }
 
     fn check_persistence(&mut self, info: &ServerInfo) {
-        let has_aof = info.field("aof_enabled") == Some("1");
+        let has_aof = missing::has_append_only_file(info);
         let is_failing = |name| info.field(name).is_some_and(|status| status != "ok");
         if has_aof && is_failing("aof_last_write_status") || is_failing("rdb_last_bgsave_status") {
             let advice = "free disk space, or correct the permissions of its directory";
             self.add(Severity::Problem, format!("the server cannot write to its disk; {advice}"));
         }
-        match has_aof {
-            true => self.add(Severity::Ok, "the append-only file is on"),
-            false => self.add(
-                Severity::Warning,
-                "the append-only file is off: a restart of Redis loses waiting events; set appendonly yes",
-            ),
+        if has_aof {
+            self.add(Severity::Ok, "the append-only file is on");
         }
     }
 

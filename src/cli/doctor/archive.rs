@@ -3,6 +3,9 @@
 //! It writes, lists, reads and deletes two objects. One is uploaded in parts of 8 MiB, like a large file of the
 //! service. The bucket's versioning is a problem if a deleted version can be read, and a warning if the storage refuses
 //! that check.
+//!
+//! A folder gets its objects in a new subfolder, which is deleted too. Otherwise a run as root would leave folders behind
+//! that the service cannot write.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,9 +41,24 @@ async fn refusal(location: &Location, settings: &Settings) -> Option<Refusal> {
     }
 }
 
-/// Tries a small object, and then a large one. The error is the text of a problem.
+/// The error is the text of a problem.
 async fn check_storage(location: &Location) -> Result<Finding, String> {
-    let storage = location.open().map_err(|error| error.to_string())?;
+    let Location::Folder(folder) = location else {
+        return try_objects(location, &location.open().map_err(|error| error.to_string())?).await;
+    };
+    // The service would create a missing folder in the nearest one that exists.
+    let existing = folder.ancestors().find(|path| path.exists()).unwrap_or(folder);
+    let trial = existing.join(format!("recadero-doctor-{:016x}", rand::random::<u64>()));
+    let storage = Location::Folder(trial.clone()).open().map_err(|error| error.to_string())?;
+    let tried = try_objects(location, &storage).await;
+    let deleted = within(TIME_MAX, storage.delete_all()).await;
+    let finding = tried?;
+    deleted.map_err(|cause| format!("{} cannot be deleted: {cause}; delete it yourself", trial.display()))?;
+    Ok(finding)
+}
+
+/// Tries a small object, and then a large one.
+async fn try_objects(location: &Location, storage: &Storage) -> Result<Finding, String> {
     let small = within(TIME_MAX, storage.try_small_object(rand::random())).await;
     let deleted = small.map_err(|cause| format!("{location}: {cause}; {}", advice_on_access(location)))?;
     if deleted == DeletedVersion::Readable {

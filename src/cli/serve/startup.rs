@@ -7,6 +7,7 @@
 use recadero_api::serve::{CONNECTIONS_MAX, OPS_CONNECTIONS_MAX};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+use crate::cli::missing;
 use crate::cli::unknown_variables::{UnknownVariable, unknown_variables};
 use crate::config::{ConfigError, ServeOptions, Settings};
 
@@ -97,11 +98,7 @@ pub fn log(options: &ServeOptions, settings: &Settings, limit: DescriptorLimit) 
         tracing::warn!("{shortage}");
     }
     warn_of_mistakes(options);
-    if settings.public_url.is_none() && (settings.roles.api || settings.mail.is_some()) {
-        tracing::warn!(
-            "RECADERO_PUBLIC_URL is not set: console_url is relative, e-mails have no links, cookies are not secure"
-        );
-    }
+    missing::log_options(settings);
 }
 
 /// Warns of unknown variables and doubtful values.

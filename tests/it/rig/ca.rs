@@ -76,6 +76,13 @@ impl Ca {
         self.write(address, CertificateParams::new([host.to_owned(), address.to_owned()]).unwrap())
     }
 
+    /// Issues a certificate for a host that is also marked as that of an authority.
+    pub fn issue_as_ca(&self, host: &str) -> Files {
+        let mut params = CertificateParams::new([host.to_owned()]).unwrap();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        self.write(host, params)
+    }
+
     /// Issues a certificate that has expired.
     pub fn issue_expired(&self, host: &str) -> Files {
         let mut params = CertificateParams::new([host.to_owned()]).unwrap();

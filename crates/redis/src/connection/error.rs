@@ -15,6 +15,13 @@ const RAISED_BY_SCRIPT: &str = "on @user_script:";
 /// Part of the error when an operator ended the script with `SCRIPT KILL`, which is not the fault of its input.
 const SCRIPT_KILLED: &str = "Script killed by user";
 
+/// Replaces the client library's error for a URL with `#insecure`, which names a feature of Cargo.
+const ALWAYS_VERIFIED: &str = "Recadero always verifies the certificate; remove #insecure from RECADERO_REDIS_URL, and add \
+    the server's CA, or its self-signed certificate, to RECADERO_REDIS_CA_FILE";
+/// The advice for a certificate that `openssl req -x509` has made with its defaults.
+const CERTIFICATE_OF_CA: &str = "the server's certificate is marked as that of a CA; make a new one with `openssl req -x509 \
+    -addext basicConstraints=critical,CA:FALSE -addext subjectAltName=DNS:HOST`, and add it to RECADERO_REDIS_CA_FILE";
+
 /// Classifies the error of a command.
 pub fn store_error(error: RedisError) -> StoreError {
     let text = error.to_string();
@@ -30,9 +37,17 @@ pub fn store_error(error: RedisError) -> StoreError {
 
 /// The error of a connection that cannot be opened or used, with the server's address and, for known causes, advice.
 pub fn connection_error(address: &str, error: &RedisError) -> StoreError {
-    let advice = tls::advice(&error.to_string(), "RECADERO_REDIS_CA_FILE");
-    let advice = advice.map(|advice| format!(" ({advice})")).unwrap_or_default();
-    StoreError::Unavailable(format!("{address}: {error}{advice}"))
+    let error = error.to_string();
+    let cause = if error.contains("Cannot create insecure client") {
+        ALWAYS_VERIFIED.to_owned()
+    } else if error.contains("CaUsedAsEndEntity") {
+        format!("{error} ({CERTIFICATE_OF_CA})")
+    } else if let Some(advice) = tls::advice(&error, "RECADERO_REDIS_CA_FILE") {
+        format!("{error} ({advice})")
+    } else {
+        error
+    };
+    StoreError::Unavailable(format!("{address}: {cause}"))
 }
 
 /// Whether the server works but does not execute this command: the user lacks the permission, or the server does not

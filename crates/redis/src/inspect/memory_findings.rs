@@ -11,17 +11,14 @@ use super::finding;
 /// From here on, history is about to be cut or has just been, in percent of the limit.
 const HISTORY_NEAR_PERCENT: u64 = 68;
 
-/// How full a server is, from the bytes used and the limit.
-pub fn of_usage((used, max): (u64, u64), may_borrow: bool) -> Finding {
+/// How full a server is, from the bytes used and the limit. `None` without a limit.
+pub fn of_usage((used, max): (u64, u64), may_borrow: bool) -> Option<Finding> {
+    if max == 0 {
+        return None;
+    }
     let percent = usage_permille(used, max) / 10;
     let is_filling = history_to_free((used, max)) > 0 || percent >= HISTORY_NEAR_PERCENT;
-    let (severity, consequence) = if max == 0 {
-        return finding(
-            Severity::Warning,
-            "maxmemory is not set: nothing warns before the machine runs out of memory; set it to about 70 % of the \
-             memory, or set RECADERO_REDIS_MAX_MEMORY",
-        );
-    } else if may_borrow && is_filling && critical_bytes((used, max)) == 0 {
+    let (severity, consequence) = if may_borrow && is_filling && critical_bytes((used, max)) == 0 {
         let text = ": about 80 % is normal while a backlog borrows memory; otherwise history is cut above 70 %, and \
                     backlogs can be evicted above 80 %, so raise maxmemory, or lower RECADERO_LOG_EVENTS";
         (Severity::Warning, text)
@@ -34,7 +31,7 @@ pub fn of_usage((used, max): (u64, u64), may_borrow: bool) -> Finding {
     } else {
         (Severity::Ok, "")
     };
-    finding(severity, format!("memory is {percent} % full{consequence}"))
+    Some(finding(severity, format!("memory is {percent} % full{consequence}")))
 }
 
 /// Whether `RECADERO_BACKLOG_BORROW` has what it needs.

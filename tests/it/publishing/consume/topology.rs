@@ -71,11 +71,10 @@ async fn a_check_declares_nothing_and_a_declaration_can_be_repeated() {
 async fn the_first_start_logs_no_errors_about_missing_queues() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     let servers = [("RECADERO_REDIS_URL", &*redis.url()), ("RECADERO_AMQP_URL", rabbit.url())];
-    // If this is not set, a warning is logged.
-    let public_url = ("RECADERO_PUBLIC_URL", "https://hooks.platform.test");
-    let process = Process::serve(&[servers[0], servers[1], public_url]).await;
-    let log = process.log();
-    assert!(log.contains("RabbitMQ connected") && !log.contains("ERROR") && !log.contains("WARN"), "{log}");
+    let log = Process::serve(&servers).await.log();
+    // The options and the Redis of this test would not do for production.
+    let is_warning = |line: &str| line.contains("WARN") && !line.contains("incomplete setup");
+    assert!(log.contains("RabbitMQ connected") && !log.contains("ERROR") && !log.lines().any(is_warning), "{log}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
