@@ -6,6 +6,7 @@ mod event_list;
 pub mod events;
 mod general_wording;
 mod lists;
+mod notices;
 pub mod outage;
 mod platform;
 mod repair;

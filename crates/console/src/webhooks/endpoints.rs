@@ -30,6 +30,7 @@ use crate::widgets::sort::{Column as _, Heading};
 use crate::widgets::url_query::url_query;
 use crate::widgets::webhook_name::WebhookName;
 use crate::widgets::{chart, event_names, list_page};
+use crate::workspace::notices;
 
 mod cursor;
 mod selection;
@@ -74,6 +75,8 @@ struct Endpoints {
     /// Whether the list is long enough to be filtered, or is filtered.
     has_filters: bool,
     quota: Option<Quota>,
+    /// Whether nobody would be told of a failure.
+    lacks_recipients: bool,
 }
 
 impl Endpoints {
@@ -166,6 +169,7 @@ async fn list(
         current_plan: (texts.webhooks.current_plan)(plan),
         entitled_plans: (texts.webhooks.available_plans)(&service.policy.plans.entitled.join(", ")),
         quota,
+        lacks_recipients: total > 0 && is_entitled && notices::lacks_recipients(&service, &workspace).await,
         page,
     }))
 }

@@ -27,8 +27,9 @@ struct Notices {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     path: String,
-    mail: String,
+    addresses: Vec<String>,
     may_send_mail: bool,
+    lacks_recipients: bool,
     channels: Vec<ChannelForm>,
 }
 
@@ -61,6 +62,16 @@ pub fn routes() -> Router<Arc<Service>> {
         .route("/console/workspaces/{workspace}/notices/{channel}", post(set))
         .route("/console/workspaces/{workspace}/notices/{channel}/remove", post(remove))
         .route("/console/workspaces/{workspace}/notices/{channel}/test", post(test))
+}
+
+/// Whether nobody gets the notices of a workspace. If that cannot be read, the page that asks is shown without its warning.
+pub async fn lacks_recipients(service: &Service, workspace: &WorkspaceId) -> bool {
+    service.workspace(workspace).await.is_ok_and(|state| !gets_mail(service, &state.record.notify))
+        && service.notice_urls(workspace).await.is_ok_and(|urls| urls.is_empty())
+}
+
+fn gets_mail(service: &Service, addresses: &[String]) -> bool {
+    !addresses.is_empty() && service.policy.mail_server != MailServer::Absent
 }
 
 async fn list(
@@ -139,7 +150,8 @@ async fn show(page: Page, service: &Service, workspace: &WorkspaceId, change: Ch
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(texts.notices.title)]),
         texts,
         path: format!("{}{}", page.base(), notices_path(workspace)),
-        mail: if addresses.is_empty() { texts.terms.none.to_owned() } else { addresses.join(", ") },
+        lacks_recipients: urls.is_empty() && !gets_mail(service, &addresses),
+        addresses,
         may_send_mail: service.policy.mail_server != MailServer::Absent,
         channels: Channel::WITH_URL.map(form).into(),
         page,

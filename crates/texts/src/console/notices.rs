@@ -10,6 +10,20 @@ texts! {
                  la cuota de errores y cuando un webhook se deshabilita o se recupera.",
         }
         mail { en: "Alert e-mails", es: "Correos de aviso" }
+        nobody {
+            en: "Nobody is notified if a webhook fails.",
+            es: "Nadie recibirá un aviso si falla un webhook.",
+        }
+        set_up { en: "Set up notices", es: "Configurar los avisos" }
+        add_channel {
+            en: "Add Slack, Microsoft Teams or your own program below.",
+            es: "Puedes conectar Slack, Microsoft Teams o tu propio programa más abajo.",
+        }
+        no_address {
+            en: "This workspace has no address. To get e-mails, ask the platform's support to add yours.",
+            es: "Este espacio de trabajo no tiene ninguna dirección. Para recibir correos, pide al soporte de la \
+                 plataforma que registre la tuya.",
+        }
         no_mail_server {
             en: "No e-mail is sent, because the platform has not set up a mail server.",
             es: "No se envía ningún correo, porque la plataforma no ha configurado un servidor de correo.",
