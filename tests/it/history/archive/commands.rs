@@ -159,7 +159,7 @@ async fn doctor_tries_the_storage() {
     let nowhere = crate::rig::ports::Port::take();
     let url = format!("http://127.0.0.1:{}", nowhere.number());
     let in_folder = doctor(&it, &[]).await;
-    assert!(in_folder.starts_with("ok") && files(&it.root()).is_empty(), "{in_folder}");
+    assert!(in_folder.starts_with("ok") && !it.root().exists(), "{in_folder}");
     let key = [("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "a-secret"), ("AWS_ENDPOINT_URL", &url)];
     let away = doctor(&it, &[&key[..], &[("RECADERO_ARCHIVE_URL", "s3://bucket/x")]].concat()).await;
     assert!(away.starts_with("problem") && away.contains("AWS_ENDPOINT_URL") && !away.contains("a-secret"), "{away}");
