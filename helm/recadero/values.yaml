@@ -644,7 +644,8 @@ podDisruptionBudget:
   # @schema {$ref: "#/definitions/countOrPercentage"}
   minAvailable: ""
   # Whether pods that are not ready can be evicted. With AlwaysAllow, an outage of Redis or RabbitMQ does not block the
-  # drain of a node. If empty, it is AlwaysAllow where Helm sees a cluster with Kubernetes 1.27 or later.
+  # drain of a node. If empty, it is AlwaysAllow where Helm sees a cluster with Kubernetes 1.27 or later. With
+  # `helm template`, set it yourself.
   # @schema {enum: ["", AlwaysAllow, IfHealthyBudget]}
   unhealthyPodEvictionPolicy: ""
 
@@ -703,7 +704,8 @@ networkPolicy:
   # from the URLs.
   servers: []
   # Peers with the Redis servers that the URL does not name: the other nodes of a Cluster, and the primaries that Sentinels
-  # report. If empty, they can have any address.
+  # report. If empty, the port of a Redis URL is allowed on any address, unless the URL names a Service, so set this even for
+  # a single server. The servers behind Sentinels are allowed on 6379, and with TLS also on 6380.
   redisNodes: []
   # Ports of those servers other than the one in the URL or, with Sentinel, 6379: [{port: 8500, endPort: 8599}].
   # @schema {items: {type: object, required: [port]}}
@@ -862,7 +864,8 @@ extraContainers: []
 extraObjects: []
 
 # RabbitMQ and Redis for trying the chart. NOT FOR PRODUCTION: a restart loses all data, and the
-# password of RabbitMQ is public. Without `secrets.admin-tokens`, the chart creates a random token.
+# password of RabbitMQ is public. Without `secrets.admin-tokens`, the chart creates a random token. With Argo CD or
+# `helm template`, that token changes each time the chart is rendered.
 trial:
   # Deploy RabbitMQ and Redis without persistence.
   enabled: false

@@ -501,29 +501,21 @@ class Readme(unittest.TestCase):
         texts = [text for path, text in rendered.items() if not path.endswith("NOTES.txt")]
         return [item for text in texts for item in yaml.safe_load_all(text) if item]
 
-    def commands(self):
-        """Runs the commands of the installation with programs that print their arguments, and returns those."""
-        blocks = re.findall(r"```sh\n(.*?)```", self.TEXT.split("\n## ")[1], re.S)
-        programs = "".join(f'{name}() {{ echo {name} "${{@@Q}}" >&2; }}\n' for name in ("docker", "helm", "kubectl"))
-        done = subprocess.run(["bash", "-eu"], input=programs + "".join(blocks), cwd=TOP, capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return [shlex.split(line) for line in done.stderr.splitlines()]
-
-    def test_its_commands_install_the_image_that_they_push_with_all_that_the_console_needs(self):
-        build, push, install, _, secret, forward = self.commands()
+    def test_the_commands_of_a_trial_name_its_token_and_its_console(self):
+        (block,) = re.findall(r"```sh\n(.*?)```", self.TEXT.split("\n## ")[1], re.S)
+        install, secret, forward = map(shlex.split, block.splitlines())
         values = {}
-        for setting in (value for flag, value in zip(install, install[1:], strict=False) if flag == "--set"):
+        for setting in install[install.index("--set") + 1].split(","):
             group, name, value = re.split("[.=]", setting, maxsplit=2)
-            values.setdefault(group, {})[name] = value
+            values.setdefault(group, {})[name] = yaml.safe_load(value)
         objects = self.render(values)
-        images = {template["spec"]["containers"][0]["image"] for _, template in pods(objects)}
-        self.assertEqual((images, push[-1]), ({push[-1]}, build[build.index("-t") + 1]))
-        done = subprocess.run([BINARY, "doctor", "--offline"], env=service(objects), capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, done.stdout)
-        self.assertNotIn("RECADERO_TOKEN_KEYS", done.stdout)
         self.assertIn("RECADERO_ADMIN_TOKENS", one(objects, "Secret", secret[secret.index("secret") + 1])["data"])
         ports = one(objects, "Service", forward[-2].removeprefix("service/"))["spec"]["ports"]
         self.assertIn(forward[-1], [f"8080:{port['port']}" for port in ports])
+
+    def test_the_example_of_existing_secrets_has_the_key_for_links_to_the_console(self):
+        example = yaml.safe_load(self.TEXT.split("## Provide the secrets")[1].split("```")[1].removeprefix("yaml"))
+        self.assertIn("RECADERO_TOKEN_KEYS", service(self.render(example)))
 
     def test_a_large_catalogue_reaches_every_pod_in_a_volume(self):
         example = yaml.safe_load(self.TEXT.split("## Mount a large catalogue")[1].split("```")[1].removeprefix("yaml"))

@@ -2,10 +2,11 @@
 
 import re
 import shlex
+import subprocess
 import unittest
 
 from project import TOP, read
-from servers import Process, Site, until
+from servers import BINARY, Process, Site, until
 from test_first_event import blocks, prepare
 
 END = "the end of the guide"
@@ -91,6 +92,15 @@ class Guides(unittest.TestCase):
         commands = commands_of("embedding").replace(" node ", " setpriv --pdeathsig KILL node ")
         printed, _ = self.paste(commands + "curl -sf http://localhost:3000", {})
         self.assertRegex(printed, r'<iframe .*src="http://localhost:\d+/console/.*embed=true')
+
+    def test_the_variables_for_embedding_are_valid_in_a_file_for_docker(self) -> None:
+        (block,) = re.findall(r"^```ini\n(.*?)^```", read("docs/guides/embedding.md"), re.M | re.S)
+        # Docker takes the rest of a line as it is, with quotes and comments.
+        variables = dict(line.split("=", 1) for line in block.splitlines() if not line.startswith("#"))
+        self.assertEqual([value for value in variables.values() if re.search("['\"]| #", value)], [])
+        variables |= {"RECADERO_ADMIN_TOKENS": "0" * 32, "RECADERO_TOKEN_KEYS": "1" * 32}
+        done = subprocess.run([BINARY, "doctor", "--offline"], env=variables, capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
 
 if __name__ == "__main__":
