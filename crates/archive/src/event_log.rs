@@ -189,6 +189,7 @@ async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Res
     let mut walk = Walk::new(view, Wanted { direction, positions, period: query.period(), contact, with_payloads });
     let mut listed = Listed::default();
     let mut bytes = 0;
+    let mut search_buffer = String::new();
     while let Some(examined) = walk.next().await? {
         let is_full = listed.events.len() >= query.limit.max(1);
         if walk.is_spent() && listed.last.is_some() {
@@ -196,7 +197,7 @@ async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Res
         }
         if let Some(mut event) = examined.event
             && query.event_type.as_ref().is_none_or(|wanted| wanted == event.event_type.as_str())
-            && query.contains.as_ref().is_none_or(|term| term.is_in(&event.body))
+            && query.contains.as_ref().is_none_or(|term| term.is_in_using(&event.body, &mut search_buffer))
         {
             if is_full || bytes >= PAGE_BYTES_MAX {
                 return Ok(Listed { has_more: true, ..listed });

@@ -13,6 +13,7 @@ promises! {
     contains_needs_its_scope_and_is_audited_without_its_term,
     the_api_and_the_console_share_the_rate_limit_of_searches,
     the_search_field_tries_ids_first_and_then_bodies,
+    the_search_field_finds_a_person_as_people_type_and_contains_stays_exact,
     the_search_field_says_why_it_has_not_searched_bodies,
     an_erasure_says_if_nothing_matched,
 }
@@ -144,6 +145,32 @@ async fn the_search_field_tries_ids_first_and_then_bodies(kind: StoreKind) {
     let first = browser.get(&format!("{PAGE}?query=body+of")).await.text;
     let second = browser.get(&link(&first, "Older events").unwrap()).await.text;
     assert_eq!((rows(&first).len(), rows(&second).len()), (25, 5));
+}
+
+async fn the_search_field_finds_a_person_as_people_type_and_contains_stays_exact(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    for (event, body) in [
+        ("filed", r#"{"contact":{"firstName":"José","lastName":"Núñez","phone":"+34600110001"}}"#),
+        ("namesake", r#"{"contact":{"firstName":"Jose","lastName":"Gil"},"parts":[34,600,11,"00","01"]}"#),
+        ("recent", r#"{"contact":{"firstName":"Jos\u00e9","lastName":"N\u00fa\u00f1ez","phone":"+34600110001"}}"#),
+    ] {
+        it.after(DAY).await.append_for(&endpoint, 0, event, Some("7"), body).await;
+        it.deliver(&endpoint).await;
+    }
+    it.pass(SECOND);
+    let mut browser = Browser::of(&it, "acme", true).await;
+    for (typed, in_console, in_api) in [
+        ("José Núñez", "recent filed", ""),
+        ("Jose", "recent namesake filed", "namesake"),
+        ("+34 600 11 00 01", "recent filed", ""),
+        ("José García", "", ""),
+    ] {
+        let text: String = url::form_urlencoded::byte_serialize(typed.as_bytes()).collect();
+        let page = browser.get(&format!("{PAGE}?query={text}")).await.text;
+        assert_eq!(rows(&page).join(" ").replace(" Delivered", ""), in_console, "{typed}");
+        assert_eq!(found(&it, &text).await, in_api, "{typed}");
+    }
 }
 
 async fn the_search_field_says_why_it_has_not_searched_bodies(kind: StoreKind) {

@@ -1,4 +1,4 @@
-//! The search behind the console's one field. It tries a text as an id first, and then looks for it in the payloads.
+//! The search behind the console's one field. It tries a text as an id first, and then looks for its words in the payloads.
 
 use std::sync::Arc;
 
@@ -56,7 +56,7 @@ impl Service {
             return Ok((self.history(workspace).events(&search.query).await?, None));
         }
         let mut found = Events::default();
-        let mut query = EventQuery { contains: SearchTerm::new(search.text), ..search.query.clone() };
+        let mut query = EventQuery { contains: SearchTerm::keywords(search.text), ..search.query.clone() };
         let mut needs_payloads = true;
         if search.stage != Stage::Payloads {
             found = self.history(workspace).search(search.text, &search.query, search.stage == Stage::MoreIds).await?;

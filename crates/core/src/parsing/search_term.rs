@@ -1,9 +1,12 @@
-//! Finds a term in the values of a JSON payload, as whole words and regardless of case.
+//! Finds a term in the values of a JSON payload, as whole words and regardless of case. The API's `contains` looks
+//! for a phrase, and the console for `keywords`.
 //!
 //! A search reads every payload of a period, so this builds no tree, and its time is linear whatever the term is.
 //!
 //! Rejected: a visitor of `serde_json` for the whole payload. It changes the spelling of numbers, and refuses the lone
 //! surrogates and the huge exponents that events may have.
+
+mod keywords;
 
 use std::fmt;
 
@@ -11,6 +14,8 @@ use serde::Deserializer;
 use serde::de::Visitor;
 use unicode_normalization::char::is_combining_mark;
 use unicode_normalization::{UnicodeNormalization, is_nfc};
+
+use self::keywords::Keywords;
 
 /// The longest term.
 pub const TERM_CHARS_MAX: usize = 256;
@@ -21,6 +26,18 @@ const BOUNDARY: char = 'B';
 /// What a person looks for in payloads. It can be personal data, so it cannot be printed.
 #[derive(Clone)]
 pub struct SearchTerm {
+    wanted: Wanted,
+}
+
+#[derive(Clone)]
+enum Wanted {
+    Phrase(Phrase),
+    Keywords(Keywords),
+}
+
+/// A text that must be within one value, with its accents.
+#[derive(Clone)]
+struct Phrase {
     folded: String,
     with_boundaries: String,
 }
@@ -28,28 +45,49 @@ pub struct SearchTerm {
 impl SearchTerm {
     /// Returns `None` if the text is blank, or longer than [`TERM_CHARS_MAX`].
     pub fn new(text: &str) -> Option<Self> {
-        let text = text.trim();
-        if text.is_empty() || text.chars().count() > TERM_CHARS_MAX {
-            return None;
-        }
-        let mut folded = String::new();
-        fold(text, &mut folded);
-        Some(Self { with_boundaries: with_boundaries(&folded), folded })
+        Some(Self { wanted: Wanted::Phrase(Phrase::new(trimmed(text)?)) })
+    }
+
+    /// Like [`SearchTerm::new`], but the words can be in different values, and accents do not count.
+    #[doc(hidden)]
+    pub fn keywords(text: &str) -> Option<Self> {
+        Some(Self { wanted: Wanted::Keywords(Keywords::new(trimmed(text)?)) })
     }
 
     /// Whether a value of the payload has the term. The names of fields are not searched.
     pub fn is_in(&self, payload: &[u8]) -> bool {
-        let Ok(mut rest) = str::from_utf8(payload) else { return false };
+        self.is_in_using(payload, &mut String::new())
+    }
+
+    /// Like [`SearchTerm::is_in`], with a buffer that serves for many payloads.
+    #[doc(hidden)]
+    pub fn is_in_using(&self, payload: &[u8], buffer: &mut String) -> bool {
+        let Ok(json) = str::from_utf8(payload) else { return false };
+        match &self.wanted {
+            Wanted::Phrase(phrase) => phrase.is_in(json, buffer),
+            Wanted::Keywords(keywords) => keywords.are_in(json, buffer),
+        }
+    }
+}
+
+fn trimmed(text: &str) -> Option<&str> {
+    let text = text.trim();
+    if text.is_empty() || text.chars().count() > TERM_CHARS_MAX { None } else { Some(text) }
+}
+
+impl Phrase {
+    fn new(text: &str) -> Self {
         let mut folded = String::new();
-        while let Some(value) = next_value(&mut rest) {
+        fold(text, &mut folded);
+        Self { with_boundaries: with_boundaries(&folded), folded }
+    }
+
+    fn is_in(&self, mut json: &str, folded: &mut String) -> bool {
+        while let Some(value) = next_value(&mut json) {
             folded.clear();
-            if !value.contains('\\') {
-                fold(value.trim_matches('"'), &mut folded);
-            } else if serde_json::Deserializer::from_str(value).deserialize_bytes(FoldInto(&mut folded)).is_err() {
-                continue;
-            }
+            fold_value(value, fold, folded);
             // The first test is cheap, and almost all values fail it.
-            if folded.contains(&self.folded) && with_boundaries(&folded).contains(&self.with_boundaries) {
+            if folded.contains(&self.folded) && with_boundaries(folded).contains(&self.with_boundaries) {
                 return true;
             }
         }
@@ -93,10 +131,20 @@ fn string_length(json: &[u8]) -> Option<usize> {
     }
 }
 
-/// Folds a string that has escapes. It is read as bytes, because it may have a lone surrogate.
-struct FoldInto<'a>(&'a mut String);
+/// Appends the folded text of a value.
+fn fold_value(value: &str, fold: impl Fn(&str, &mut String), folded: &mut String) {
+    if value.contains('\\') {
+        // A string with an invalid escape appends nothing.
+        let _ = serde_json::Deserializer::from_str(value).deserialize_bytes(Unescaped(|text: &str| fold(text, folded)));
+    } else {
+        fold(value.trim_matches('"'), folded);
+    }
+}
 
-impl Visitor<'_> for FoldInto<'_> {
+/// Passes on the text of a string that has escapes. It is read as bytes, because it may have a lone surrogate.
+struct Unescaped<F>(F);
+
+impl<F: FnOnce(&str)> Visitor<'_> for Unescaped<F> {
     type Value = ();
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -104,7 +152,7 @@ impl Visitor<'_> for FoldInto<'_> {
     }
 
     fn visit_bytes<E>(self, bytes: &[u8]) -> Result<(), E> {
-        fold(&String::from_utf8_lossy(bytes), self.0);
+        (self.0)(&String::from_utf8_lossy(bytes));
         Ok(())
     }
 }
