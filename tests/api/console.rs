@@ -67,6 +67,12 @@ impl Browser {
         self.post(path, &fields).await
     }
 
+    /// Submits a form that must redirect, and returns the page that it leads to.
+    pub async fn send_and_follow(&mut self, page: &HttpResponse, path: &str, fields: &[(&str, &str)]) -> HttpResponse {
+        let response = self.send(page, path, fields).await;
+        self.get(location(&response)).await
+    }
+
     async fn request(&mut self, method: &str, path: &str, body: &str) -> HttpResponse {
         let cookies: Vec<_> = self.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let headers = match cookies.is_empty() {
@@ -294,8 +300,8 @@ async fn an_endpoint_can_be_disabled_and_enabled_without_javascript(kind: StoreK
 
     service.append(&endpoint, "1").await;
     let response = browser.send(&page, &format!("{webhook}/enable"), &[("from", "list"), ("backlog", "discard")]).await;
-    assert_eq!(location(&response), WEBHOOKS);
-    assert!(browser.get(WEBHOOKS).await.text.contains("Webhook enabled. 1 event discarded."));
+    assert_eq!(location(&response), webhook);
+    assert!(browser.get(&webhook).await.text.contains("Webhook enabled. 1 event discarded."));
     assert_eq!(service.get(&endpoint).await.body["status"], "enabled");
     assert_eq!(service.get(&endpoint).await.body["backlog"]["events"], 0);
 

@@ -74,7 +74,7 @@ async fn the_secret_is_revealed_only_by_post_and_never_to_read_only_users(kind: 
     let mut browser = Browser::of(&service, "acme", false).await;
     let page = browser.get(&signing).await;
     assert!(page.text.contains("Show secret") && !page.text.contains(secret), "{page:?}");
-    assert!(browser.send(&page, &reveal, &[]).await.text.contains(secret));
+    assert!(browser.send_and_follow(&page, &reveal, &[]).await.text.contains(secret));
     assert_eq!(browser.get(&reveal).await.status, 405);
     let mut reader = Browser::of(&service, "acme", true).await;
     let page = reader.get(&signing).await;

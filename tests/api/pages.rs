@@ -10,6 +10,7 @@ mod notices;
 pub mod outage;
 mod platform;
 mod repair;
+mod results;
 mod setup;
 mod state;
 mod support;
@@ -254,7 +255,7 @@ async fn a_repeated_form_rotates_the_secret_once(kind: StoreKind) {
     );
     let version = between(&confirmation.text, "name=\"version\" value=\"", "\"").to_owned();
     let fields = [("version", version.as_str()), ("overlap_hours", "72")];
-    let rotated = browser.send(&page, &format!("{console_path}/rotate-secret"), &fields).await;
+    let rotated = browser.send_and_follow(&page, &format!("{console_path}/rotate-secret"), &fields).await;
     assert!(rotated.status == 200 && rotated.text.contains("whsec_"), "{rotated:?}");
     let again = browser.send(&page, &format!("{console_path}/rotate-secret"), &[("version", &version)]).await;
     assert!(
@@ -271,7 +272,7 @@ async fn a_rotation_shows_its_end_and_can_be_finished_early(kind: StoreKind) {
     let confirmation = browser.get(&format!("{console_path}/rotate-secret")).await;
     let version = between(&confirmation.text, "name=\"version\" value=\"", "\"").to_owned();
     let fields = [("version", version.as_str()), ("overlap_hours", "72")];
-    let rotated = browser.send(&confirmation, &format!("{console_path}/rotate-secret"), &fields).await;
+    let rotated = browser.send_and_follow(&confirmation, &format!("{console_path}/rotate-secret"), &fields).await;
 
     let until = "<time datetime=\"2026-01-04T00:00:00.000Z\">2026-01-04 00:00:00 UTC</time></dd>";
     let signing = format!("{console_path}/signatures");
@@ -347,7 +348,7 @@ async fn untrusted_text_is_escaped_and_truncated(kind: StoreKind) {
         assert_eq!(&file.text, body, "byte for byte");
         assert!(file.head.contains("attachment"), "{}", file.head);
         let resent = browser.send(&shown, &format!("{path}/resend"), &[]).await;
-        assert_eq!(location(&resent), path);
+        assert_eq!(location(&resent), console_path);
     }
     let text = browser.get(&format!("{console_path}/events/1%2F%253F%23%3Cb%3E")).await.text;
     assert!(text.contains("&#60;script&#62;alert(1)&#60;/script&#62;\\u202e👩‍💻"), "{text}");
@@ -446,25 +447,25 @@ async fn dropped_events_are_resent_one_by_one_or_by_time_span(kind: StoreKind) {
     }
     let page = browser.get(&dropped).await;
     assert!(page.text.contains("All attempts failed"), "{}", page.text);
-    assert_eq!(location(&browser.send(&page, &format!("{dropped}/1/resend"), &[]).await), dropped);
-    assert!(browser.get(&dropped).await.text.contains("Resending 1 event."));
+    assert_eq!(location(&browser.send(&page, &format!("{dropped}/1/resend"), &[]).await), console_path);
+    assert!(browser.get(&console_path).await.text.contains("Resending 1 event."));
     browser.send(&page, &format!("{dropped}/1/resend"), &[]).await;
     assert!(browser.get(&dropped).await.text.contains("The event is no longer in the list."));
 
     let replay = format!("{console_path}/replay");
     for wrong in ["yesterday", "2026-13-01T00:00"] {
-        let refused = browser.send(&page, &replay, &[("since", wrong)]).await;
+        let refused = browser.send_and_follow(&page, &replay, &[("since", wrong)]).await;
         assert!(
             refused.status == 422 && refused.text.contains("Enter a date and time, for example 2026-01-31T08:00:00."),
             "{wrong}: {refused:?}"
         );
     }
-    let none = browser.send(&page, &replay, &[("state", "dropped"), ("since", "2026-01-01T00:04")]).await;
+    let none = browser.send_and_follow(&page, &replay, &[("state", "dropped"), ("since", "2026-01-01T00:04")]).await;
     assert!(none.status == 422 && none.text.contains("No stored events match."), "{none:?}");
     // The browser's time zone is UTC+1.
     let filter =
         [("state", "dropped"), ("since", "2026-01-01T01:01"), ("until", "2026-01-01T01:01:59"), ("offset", "-60")];
-    let confirmation = browser.send(&page, &replay, &filter).await;
+    let confirmation = browser.send_and_follow(&page, &replay, &filter).await;
     assert!(confirmation.status == 200 && confirmation.text.contains("Resend 1 event?"), "{confirmation:?}");
     assert!(confirmation.text.contains("after newer events"), "{confirmation:?}");
     let key = confirmation.text.split("name=\"key\" value=\"").nth(1).unwrap().split('"').next().unwrap();
@@ -472,14 +473,14 @@ async fn dropped_events_are_resent_one_by_one_or_by_time_span(kind: StoreKind) {
     for _ in 0..2 {
         assert_eq!(
             location(&browser.send(&page, &replay, &confirmed).await),
-            dropped,
+            console_path,
             "a repeated form does not start it again"
         );
-        let page = browser.get(&dropped).await.text;
+        let page = browser.get(&console_path).await.text;
         assert!(page.contains("Resending 1 event.") && page.contains("Resending events: 0 of 1 queued"), "{page}");
     }
-    assert_eq!(location(&browser.send(&page, &format!("{replay}/cancel"), &[]).await), dropped);
-    let page = browser.get(&dropped).await.text;
+    assert_eq!(location(&browser.send(&page, &format!("{replay}/cancel"), &[]).await), console_path);
+    let page = browser.get(&console_path).await.text;
     assert!(page.contains("Resending cancelled: 0 of 1 were queued"), "{page}");
 }
 

@@ -342,6 +342,8 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         await page.getByRole("link", { name: "Enable" }).click();
         await page.getByRole("button", { name: "Enable" }).click();
         await waitForMessage("Webhook enabled");
+        assert.equal(new URL(page.url()).pathname, endpointPath);
+        await user.open("/console/workspaces/acme");
         await menu.click();
         await page.getByRole("link", { name: "Delete" }).click();
         await user.checkPage("delete-webhook");

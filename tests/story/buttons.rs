@@ -57,12 +57,14 @@ impl Shop {
     async fn press(&self, page: &str, action: &str, choices: &str) -> Vec<String> {
         let form = &self.forms(page, action).await[0];
         let mut named = Vec::from_iter(number_in(between(form, "<button", "</button>").next().unwrap()));
-        let mut response = self.site.request("POST", action_of(form), hidden_fields(form) + choices).await;
-        if response.status() == 200 {
-            let question = between(response.body(), "question\"", "</form>").next().unwrap();
+        let mut fields = hidden_fields(form) + choices;
+        if action == "/replay" {
+            let asked = self.site.ask(action_of(form), fields).await;
+            let question = between(&asked, "question\"", "</form>").next().unwrap();
             named.push(number_in(between(question, "<h1", "</h1>").next().unwrap()).unwrap());
-            response = self.site.request("POST", action_of(question), hidden_fields(question)).await;
+            fields = hidden_fields(question);
         }
+        let response = self.site.request("POST", action_of(form), fields).await;
         assert_eq!(response.status(), 303, "{page}: {}", words(response.body()));
         let arrived = self.arrivals().await;
         assert!(named.iter().all(|count| *count == arrived.len()), "{page}: {} for {named:?}", arrived.len());

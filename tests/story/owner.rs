@@ -305,7 +305,7 @@ impl Owner {
         let list = self.site.found(&truth.page(list)).await.unwrap();
         let button = between(&list, "<form class=\"send-again", "</form>").next()?;
         let fields = hidden_fields(button) + if includes_discarded { "&include_discarded=1" } else { "" };
-        let page = self.site.request("POST", &truth.page("/replay"), fields).await.into_body();
+        let page = self.site.ask(&truth.page("/replay"), fields).await;
         let form = between(&page, "question\"", "</form>").next();
         if let Some(named) = number_in(button) {
             let agrees = form.and_then(number_in) == Some(named);

@@ -161,6 +161,13 @@ impl Site {
         Response::from_parts(head, String::from_utf8(to_bytes(body, usize::MAX).await.unwrap().to_vec()).unwrap())
     }
 
+    /// Presses a button that leads to a question, and returns the page with the question.
+    pub async fn ask(&self, action: &str, fields: String) -> String {
+        let pressed = self.request("POST", action, fields).await;
+        assert_eq!(pressed.status(), 303, "{action}: {}", pressed.body());
+        self.read(pressed.headers()["location"].to_str().unwrap()).await.1
+    }
+
     /// Asks the API for a change. `None` if it does not apply to the present state.
     pub async fn change(&self, method: &str, path: &str, body: Value) -> Option<Value> {
         let response = self.request(method, path, body.to_string()).await;

@@ -4,6 +4,7 @@ pub(crate) mod accept_language;
 pub(crate) mod assets;
 pub(crate) mod error_page;
 pub(crate) mod flash;
+pub(crate) mod handover;
 pub(crate) mod home;
 pub(crate) mod language;
 pub(crate) mod look;

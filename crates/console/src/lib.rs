@@ -16,6 +16,8 @@
 //! - Untrusted text is escaped, including direction marks, and cut to keep a page below 200 KB. Only the form of a
 //!   webhook can be larger: it has a checkbox for each event type, so that it works without scripts. With more than 30
 //!   types, their groups are folded, a field filters them, and one checkbox subscribes to a whole group.
+//! - A form that succeeds redirects to a page that shows its result, so *Back* and *Reload* send nothing again. If it
+//!   sends events, that page is the webhook's overview, which refreshes.
 //! - A part of a page does not refresh while someone uses it.
 //! - Before an action runs, the page says how many events it affects.
 

@@ -203,7 +203,8 @@ async fn an_erasure_says_if_nothing_matched(kind: StoreKind) {
     let page = browser.get(&format!("{PAGE}/e")).await.text;
     assert!(page.contains("Marta") && !page.contains("<bdi>Marta"), "the body's contact is not the event's: {page}");
     let form = browser.get(ERASE).await;
-    let mut erase = async |id| browser.send(&form, ERASE, &[("contact_id", id), ("confirmed", "1")]).await.text;
+    let mut erase =
+        async |id| browser.send_and_follow(&form, ERASE, &[("contact_id", id), ("confirmed", "1")]).await.text;
 
     let receipt = erase("77").await;
     assert!(
@@ -240,6 +241,6 @@ async fn a_long_log_is_searched_in_steps_and_its_last_event_can_be_sent_again() 
     assert_eq!(rows(&page.text), ["order-1234 Delivered"]);
 
     let replay = format!("{}/replay", endpoint.replace("/v1", "/console"));
-    let question = browser.send(&page, &replay, &[("contact_id", "of-e-30009")]).await.text;
+    let question = browser.send_and_follow(&page, &replay, &[("contact_id", "of-e-30009")]).await.text;
     assert!(question.contains("Resend 1 event?") || question.contains("too many events to count"), "{question}");
 }

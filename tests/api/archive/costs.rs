@@ -186,7 +186,8 @@ impl Log {
         let page = browser.get(&path).await;
         self.begin().await;
         browser.address = self.it.address;
-        let question = browser.send(&page, &format!("{path}/replay"), &[("contact_id", self.events[0].as_str())]).await;
+        let question =
+            browser.send_and_follow(&page, &format!("{path}/replay"), &[("contact_id", self.events[0].as_str())]).await;
         assert_eq!(question.status, 200, "{question:?}");
         self.note("the console's count of 1,000 events", self.events.len() / 1_000);
     }

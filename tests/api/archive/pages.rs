@@ -83,7 +83,7 @@ async fn right_after_a_burst_the_body_is_there_and_a_replay_is_counted_and_shown
     let page = browser.get(&format!("{path}/events/e-0")).await;
     assert!(page.text.contains("body of e-0") && !page.text.contains("no longer stored"), "{page:?}");
     let (replay, since) = (format!("{path}/replay"), ("since", "2026-01-01T00:00"));
-    let question = browser.send(&page, &replay, &[since]).await.text;
+    let question = browser.send_and_follow(&page, &replay, &[since]).await.text;
     assert!(question.contains("Resend 120 events?"), "{question}");
     let list = location(&browser.send(&page, &replay, &[since, ("confirmed", "1")]).await).to_owned();
     for path in [list, format!("{replay}/progress")] {

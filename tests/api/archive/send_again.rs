@@ -45,7 +45,8 @@ async fn submit(browser: &mut Browser, page: &HttpResponse, class: &str) -> Http
 /// Opens a list of the endpoint, and presses *Resend*.
 async fn ask(browser: &mut Browser, endpoint: &str, list: &str) -> HttpResponse {
     let page = browser.get(&format!("{}/{list}", endpoint.replace("/v1", "/console"))).await;
-    submit(browser, &page, "send-again").await
+    let pressed = submit(browser, &page, "send-again").await;
+    browser.get(location(&pressed)).await
 }
 
 async fn send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept(kind: StoreKind) {
@@ -90,7 +91,10 @@ async fn send_again_says_if_it_has_only_the_recent_events(kind: StoreKind) {
     browser.address = it.address;
     assert_eq!(submit(&mut browser, &all, "question").await.status, 503, "it sends no fewer than it has promised");
     let replay = format!("{}/replay", endpoint.replace("/v1", "/console"));
-    assert_eq!(browser.send(&all, &replay, &[("state", "dropped"), ("until", "2026-01-05")]).await.status, 503);
+    assert_eq!(
+        browser.send_and_follow(&all, &replay, &[("state", "dropped"), ("until", "2026-01-05")]).await.status,
+        503
+    );
     let recent = ask(&mut browser, &endpoint, "attempts?outcome=failed").await;
     assert!(recent.text.contains("Resend 1 event?") && recent.text.contains("only the most recent"), "{recent:?}");
     it.set_away(false);
@@ -249,7 +253,8 @@ async fn before_format_8_discarded_events_are_counted_because_they_are_sent() {
         let request = r#"{"dry_run": true, "filter": {"exclude_discarded": true}}"#;
         assert_eq!(it.post(&format!("{endpoint}/replay"), request).await.status, status);
         let overview = browser.get(&endpoint.replace("/v1", "/console")).await;
-        let question = submit(&mut browser, &overview, "send-again").await.text;
+        let pressed = submit(&mut browser, &overview, "send-again").await;
+        let question = browser.get(location(&pressed)).await.text;
         assert!(overview.text.contains(label) && question.contains(label), "{question}");
         assert_eq!(question.contains("This includes any events that were skipped"), format == 7);
     }

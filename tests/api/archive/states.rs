@@ -263,7 +263,7 @@ async fn sending_dropped_events_again_takes_the_lost_ones_and_not_copies_of_deli
     let path = endpoint.replace("/v1", "/console");
     let mut browser = Browser::of(&it, "acme", false).await;
     let page = browser.get(&format!("{path}/dropped")).await;
-    let question = browser.send(&page, &format!("{path}/replay"), &[("state", "dropped")]).await;
+    let question = browser.send_and_follow(&page, &format!("{path}/replay"), &[("state", "dropped")]).await;
     assert!(question.text.contains("Resend 1 event?"), "{question:?}");
 }
 

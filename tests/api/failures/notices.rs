@@ -57,7 +57,7 @@ async fn urls_for_notices_can_be_set_in_the_console(kind: StoreKind) {
     assert!(page.text.contains("https://hooks.slack.example<") && !page.text.contains("s3cret"), "{}", page.text);
     assert_eq!(location(&browser.send(&page, &format!("{notices}/slack/test"), &[]).await), notices);
     assert!(browser.get(notices).await.text.contains("Test notice sent."));
-    let saved = browser.send(&page, &format!("{notices}/webhook"), &[("url", "https://a.example/")]).await;
+    let saved = browser.send_and_follow(&page, &format!("{notices}/webhook"), &[("url", "https://a.example/")]).await;
     assert!(saved.status == 200 && saved.text.contains("whsec_"), "{saved:?}");
     assert_eq!(location(&browser.send(&page, &format!("{notices}/slack/remove"), &[]).await), notices);
     let mut reader = Browser::of(&service, "acme", true).await;

@@ -44,7 +44,8 @@ async fn error_pages_are_translated_into_spanish(kind: StoreKind) {
         ("/console/workspaces/other".to_owned(), 403, "No tienes acceso a este espacio de trabajo."),
         ("/console/workspaces/%20".to_owned(), 422, "El ID de un espacio de trabajo"),
         ("/console/workspaces".to_owned(), 403, "Solo los administradores tienen acceso."),
-        (format!("{console_path}/replay"), 405, "Esta página no se puede abrir directamente."),
+        (format!("{console_path}/replay?since=ayer"), 422, "Introduce una fecha y hora"),
+        (format!("{console_path}/replay/cancel"), 405, "Esta página no se puede abrir directamente."),
     ] {
         responses.push((browser.get(&path).await, status, words));
     }
@@ -56,7 +57,7 @@ async fn error_pages_are_translated_into_spanish(kind: StoreKind) {
         ("test", vec![("event_type", "no.such")], 422, "No hay ningún evento de muestra del tipo no.such."),
         ("events/waiting/resend", vec![], 409, "Este evento ya está en cola."),
         ("events/none/resend", vec![], 409, "su cuerpo ya no se conserva"),
-        ("replay", vec![("since", "ayer")], 422, "Introduce una fecha y hora"),
+        ("replay", vec![("since", "ayer"), ("confirmed", "1")], 422, "Introduce una fecha y hora"),
     ] {
         responses.push((browser.send(&page, &format!("{console_path}/{path}"), &fields).await, status, words));
     }
@@ -185,7 +186,7 @@ async fn opening_the_url_of_a_form_directly_returns_405(kind: StoreKind) {
     let service = Service::start(kind).await;
     let endpoint = service.endpoint().await.replace("/v1", "/console");
     let mut browser = Browser::of(&service, "acme", false).await;
-    let response = browser.get(&format!("{endpoint}/replay")).await;
+    let response = browser.get(&format!("{endpoint}/replay/cancel")).await;
     assert!(response.status == 405 && response.text.contains("This page cannot be opened directly."), "{response:?}");
     let api = service.put("/v1/event-types", "{}").await;
     assert_eq!(api.status, 405);

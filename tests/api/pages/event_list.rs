@@ -200,6 +200,6 @@ async fn all_dropped_events_can_be_resent_with_one_button(kind: StoreKind) {
     let page = browser.get(&format!("{path}/dropped")).await;
     assert!(page.text.contains("The oldest expires: <time datetime=\"2026-01-04T00:00:00"), "{page:?}");
     assert!(page.text.contains(">Resend 1 event</button>"), "{page:?}");
-    let question = browser.send(&page, &format!("{path}/replay"), &[("state", "dropped")]).await;
+    let question = browser.send_and_follow(&page, &format!("{path}/replay"), &[("state", "dropped")]).await;
     assert!(question.text.contains("Resend 1 event?"), "{question:?}");
 }

@@ -110,7 +110,7 @@ async fn a_webhook_with_dropped_events_is_not_healthy_until_they_are_recovered(k
     assert!(!page.text.contains("healthy"), "{page:?}");
     assert_shows(&browser.get(&format!("{WEBHOOKS}?state=healthy")).await.text, &["No webhooks match"]);
 
-    let question = browser.send(&page, &format!("{path}/replay"), &[("state", "dropped")]).await;
+    let question = browser.send_and_follow(&page, &format!("{path}/replay"), &[("state", "dropped")]).await;
     assert_shows(&question.text, &["1 event?"]);
     browser.send(&page, &format!("{path}/dropped/lost/resend"), &[]).await;
     service.attempt(&endpoint, Outcome::Delivered, AfterFailure::Drop).await;
@@ -144,10 +144,10 @@ async fn enabling_offers_everything_that_was_missed_and_says_what_was_restored(k
         ],
     );
     let fields = [("backlog", "all"), ("from", "list")];
-    let list = enable(&service, &mut browser, &endpoint, &fields, Outcome::Delivered).await;
+    let overview = enable(&service, &mut browser, &endpoint, &fields, Outcome::Delivered).await;
     assert_shows(
-        &list,
-        &["<h1 id=\"title\">", "Webhook enabled. 2 dropped events included.", "first event was delivered."],
+        &overview,
+        &["<div id=\"live\"", "Webhook enabled. 2 dropped events included.", "first event was delivered."],
     );
     let shown = service.get(&endpoint).await.body;
     assert_eq!(shown["last_attempt"]["event_id"], "1");

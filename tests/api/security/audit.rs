@@ -315,7 +315,7 @@ async fn requests_that_change_nothing_leave_no_entry(kind: StoreKind) {
     }
     // Without `confirmed`, the form only asks for confirmation.
     let replay = format!("{}/replay", endpoint.replace("/v1", "/console"));
-    assert_eq!(browser.send(&page, &replay, &[("state", "delivered")]).await.status, 200);
+    assert_eq!(browser.send_and_follow(&page, &replay, &[("state", "delivered")]).await.status, 200);
     assert_eq!(newest(&service, "acme").await, before);
 }
 

@@ -113,7 +113,7 @@ async fn the_console_asks_for_confirmation_before_it_erases_a_contact(kind: Stor
     let form = browser.get(path).await;
     let refused = browser.send(&form, path, &[("contact_id", " ")]).await;
     assert!(refused.status == 422 && refused.text.contains("Enter the ID of the contact."), "{refused:?}");
-    let confirmation = browser.send(&form, path, &[("contact_id", "marta m")]).await;
+    let confirmation = browser.send_and_follow(&form, path, &[("contact_id", "marta m")]).await;
     for text in ["Erase the data of contact marta m?", "earlier events cannot be resent", "This cannot be undone."] {
         assert!(confirmation.text.contains(text), "{text}: {}", confirmation.text);
     }
@@ -123,7 +123,7 @@ async fn the_console_asks_for_confirmation_before_it_erases_a_contact(kind: Stor
     );
 
     let confirmed = [("contact_id", "marta m"), ("confirmed", "1")];
-    let receipt = browser.send(&confirmation, path, &confirmed).await;
+    let receipt = browser.send_and_follow(&confirmation, path, &confirmed).await;
     for row in ["<dt>Erased at</dt><dd>2026-01-01 00:00:00 UTC</dd>", "<dt>Queued events</dt><dd>1</dd>"] {
         assert!(receipt.text.contains(row), "{row}: {}", receipt.text);
     }

@@ -17,7 +17,7 @@ const ACME = "/console/workspaces/acme";
 /** The ends of the routes that give a redirect, a file or a part of a page. */
 const NOT_PAGES = ["/", "/console", "/accent.css", "/assets/{name}", "/body", "/live", "/attempts/new", "/progress", "/options"];
 /** The ends of the routes that `otherPages` takes. */
-const TAKEN_OTHERWISE = ["/demo", "/created", "/enter"];
+const TAKEN_OTHERWISE = ["/demo", "/created", "/enter", "/replay", "/secret"];
 
 function getRoutes() {
     const files = fs.readdirSync(SOURCE, { recursive: true }).filter((file) => file.endsWith(".rs"));

@@ -116,7 +116,7 @@ impl Session {
         Ok(())
     }
 
-    /// Lets this session see the secret of the new endpoint at a path once.
+    /// Lets this session see the secret that belongs to a path once.
     pub async fn allow_single_view(&self, service: &Service, path: &str) -> Result<(), Problem> {
         service.store.put_if_absent(&self.single_view(path), "unopened", SINGLE_VIEW_LIFETIME).await?;
         Ok(())

@@ -156,6 +156,13 @@ impl Service {
         Ok(urls.iter().map(|(channel, target)| NoticeUrlView::new(*channel, target)).collect())
     }
 
+    /// The secret that signs the notices to a program. The caller makes sure that it is shown only once.
+    #[doc(hidden)]
+    pub async fn notice_secret(&self, workspace: &WorkspaceId) -> Result<Option<String>, Problem> {
+        let urls = self.store.notice_urls(workspace).await?;
+        Ok(urls.get(&Channel::Webhook).map(|target| target.secret.clone()))
+    }
+
     /// Sets the URL of a channel.
     pub async fn set_notice_url(
         &self,

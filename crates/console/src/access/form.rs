@@ -28,6 +28,17 @@ impl FormData {
         Ok(Self(url::form_urlencoded::parse(&bytes).map(|(name, value)| (name.into(), value.into())).collect()))
     }
 
+    /// Reads what [`Self::to_query`] has written.
+    pub fn from_query(query: &str) -> Self {
+        Self(url::form_urlencoded::parse(query.as_bytes()).into_owned().collect())
+    }
+
+    /// The fields as the query of a URL, without the CSRF token.
+    pub fn to_query(&self) -> String {
+        let fields = self.0.iter().filter(|(name, _)| name != CSRF);
+        url::form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
+    }
+
     /// The value of a field without white space and invisible characters around it, or an empty string.
     pub fn get(&self, name: &str) -> &str {
         typed::trim(self.secret(name))

@@ -34,6 +34,7 @@ use crate::webhooks::diagnosis::Diagnosis;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::webhooks::missing::LostNote;
+use crate::webhooks::questions::overview_path;
 use crate::widgets::list_page::{ListPage, PageLinks};
 use crate::widgets::panel::Panel;
 use crate::widgets::periods::Periods;
@@ -218,10 +219,11 @@ fn row(service: &Service, texts: &Texts, event: ResendableEvent, contacts: &Hash
 
 async fn resend(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     let texts = &page.texts.dropped;
+    let overview = overview_path(&at);
     let flash = match service.resend_if_dropped(&at).await? {
         Some(endpoint) if endpoint.disabled.is_some() => Flash::warning((texts.queued_while_disabled)(1)),
         Some(_) => Flash::success((texts.queued)(1)),
-        None => Flash::failure(texts.gone),
+        None => return Ok(Flash::failure(texts.gone).redirect(&page, &format!("{overview}/dropped"))),
     };
-    Ok(flash.redirect(&page, &format!("/workspaces/{}/endpoints/{}/dropped", at.workspace, at.endpoint)))
+    Ok(flash.redirect(&page, &overview))
 }

@@ -34,7 +34,7 @@ use crate::layout::page::{Breadcrumb, Page, show};
 use crate::layout::problem;
 use crate::texts::{Text, Texts};
 use crate::webhooks::enable::may_enable;
-use crate::webhooks::questions::endpoint_path;
+use crate::webhooks::questions::{endpoint_path, overview_path};
 use crate::widgets::event_names;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::webhook_name::WebhookName;
@@ -241,11 +241,10 @@ async fn download_body(
 
 async fn resend(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     let endpoint = service.resend(&at).await?;
-    let path = event_path(&at);
     let texts = &page.texts.event;
     let flash = match endpoint.disabled {
         None => Flash::success(texts.queued_again),
         Some(_) => Flash::warning(texts.queued_while_disabled),
     };
-    Ok(flash.redirect(&page, &path))
+    Ok(flash.redirect(&page, &overview_path(&at)))
 }

@@ -27,6 +27,8 @@ pub struct ReplayProgress {
     path: String,
     /// `None` if the last one ended some time ago.
     replay: Option<Replay>,
+    /// Whether it is inside a part of the page that refreshes anyway.
+    is_in_live_part: bool,
 }
 
 /// The template escapes its values.
@@ -47,7 +49,12 @@ impl ReplayProgress {
             page: page.clone(),
             path: format!("{}{}", page.base(), endpoint_path(at)),
             replay: last.filter(|replay| replay.state == ReplayState::Running || is_recent(replay)),
+            is_in_live_part: false,
         }
+    }
+
+    pub fn in_live_part(self) -> Self {
+        Self { is_in_live_part: true, ..self }
     }
 
     pub fn is_running(&self) -> bool {

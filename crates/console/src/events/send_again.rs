@@ -1,18 +1,18 @@
 //! *Resend*: resends the events that a list or a count selects. The user confirms their number and period, and then sees their
-//! progress.
+//! progress on the overview.
 
 use std::sync::Arc;
 
 use askama::Template;
 use askama::filters::HtmlSafe;
 use axum::Router;
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use axum::routing::post;
+use axum::routing::{get, post};
 use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::{Problem, Service};
+use recadero_api::{Problem, Service, audit};
 use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::failures::Advice;
@@ -27,7 +27,6 @@ use crate::layout::page::{Breadcrumb, Page, show_as};
 use crate::texts::{Text, Texts};
 use crate::webhooks::correction::arrival_check;
 use crate::webhooks::questions::endpoint_path;
-use crate::webhooks::quick_test::Place;
 use crate::widgets::confirm::Question;
 use crate::widgets::timestamp::Timestamp;
 use crate::widgets::webhook_name::WebhookName;
@@ -103,8 +102,56 @@ struct NothingToSend {
 
 pub fn routes() -> Router<Arc<Service>> {
     Router::new()
-        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay", post(replay))
+        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay", get(show_question).post(replay))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay/cancel", post(cancel))
+}
+
+/// The confirmation has the selection in its URL, so that *Back* and *Reload* count the events again.
+async fn show_question(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, Problem> {
+    page.require_write()?;
+    let form = FormData::from_query(&query.unwrap_or_default());
+    let endpoint = service.entitled_endpoint(page.url_access(), &at.workspace, &at.endpoint).await?;
+    let (mut selection, plan) = count(&service, &at, &endpoint, &form).await?;
+    // The confirmation selects what was counted, even if the archive returns or the format is raised meanwhile.
+    selection.is_only_recent |=
+        plan.missing.is_interrupted() || plan.missing.has(Cause::NotSearched(Limit::Count)) && !plan.is_estimate();
+    selection.excludes_discarded = plan.filter.exclude_discarded;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
+    Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list")))
+}
+
+/// Finds the events that a form selects.
+async fn count(
+    service: &Service,
+    at: &EndpointPath,
+    endpoint: &Endpoint,
+    form: &FormData,
+) -> Result<(Selection, ReplayPlan), Problem> {
+    let mut selection = Selection::of(form)?;
+    let history = service.history(&at.workspace);
+    if !form.get("list").is_empty() && selection.has_period_of_drops() {
+        selection.move_to_arrivals(&history.stored_copies(&at.endpoint).await?);
+    }
+    let mut filter = selection.to_filter(service)?;
+    // Events that arrive or end after the count are not sent twice.
+    let counted_until_ms = match form.get("counted_until").parse::<u64>() {
+        Ok(until_ms) => until_ms,
+        Err(_) => history.counted_until_ms(endpoint, &filter).await?,
+    };
+    filter.until_ms = Some(filter.period().end.min(counted_until_ms));
+    filter.ended_before_ms = Some(counted_until_ms);
+    let plan = if selection.is_only_recent {
+        history.plan_from(&at.endpoint, &filter).await?
+    } else {
+        history.plan_replay(endpoint, &filter).await?
+    };
+    Ok((selection, plan))
 }
 
 async fn replay(
@@ -113,34 +160,12 @@ async fn replay(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let endpoint = service.entitled_endpoint(page.url_access(), &at.workspace, &at.endpoint).await?;
-    let mut selection = Selection::of(&form)?;
-    let history = service.history(&at.workspace);
-    if !form.get("list").is_empty() && selection.has_period_of_drops() {
-        selection.move_to_arrivals(&history.stored_copies(&at.endpoint).await?);
-    }
-    let mut filter = selection.to_filter(&service)?;
-    // Events that arrive or end after the count are not sent twice.
-    let counted_until_ms = match form.get("counted_until").parse::<u64>() {
-        Ok(until_ms) => until_ms,
-        Err(_) => history.counted_until_ms(&endpoint, &filter).await?,
-    };
-    filter.until_ms = Some(filter.period().end.min(counted_until_ms));
-    filter.ended_before_ms = Some(counted_until_ms);
-    let plan = if selection.is_only_recent {
-        history.plan_from(&at.endpoint, &filter).await?
-    } else {
-        history.plan_replay(&endpoint, &filter).await?
-    };
     if form.get("confirmed").is_empty() {
-        // The confirmation selects what was counted, even if the archive returns or the format is raised meanwhile.
-        selection.is_only_recent |=
-            plan.missing.is_interrupted() || plan.missing.has(Cause::NotSearched(Limit::Count)) && !plan.is_estimate();
-        selection.excludes_discarded = plan.filter.exclude_discarded;
-        let page = page.in_workspace(&service, &at.workspace).await?;
-        let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
-        return Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list")));
+        audit::describe_void();
+        return Ok(page.context.redirect(&format!("{}/replay?{}", endpoint_path(&at), form.to_query())));
     }
+    let endpoint = service.entitled_endpoint(page.url_access(), &at.workspace, &at.endpoint).await?;
+    let (_, plan) = count(&service, &at, &endpoint, &form).await?;
     // Whoever has confirmed all events gets all or an error.
     plan.missing.require_finished()?;
     // With the key, a form that is sent twice only starts one replay.
@@ -150,9 +175,7 @@ async fn replay(
     let texts = &page.texts.replay;
     let started = if plan.is_estimate() { texts.started_uncounted.to_owned() } else { (texts.started)(replay.matched) };
     let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
-    let is_repair = form.get("from") == Place::Overview.as_str();
-    let back = if is_repair { endpoint_path(&at) } else { list_of(page.texts, &at, &replay.filter).0 };
-    Ok(flash.redirect(&page, &back))
+    Ok(flash.redirect(&page, &endpoint_path(&at)))
 }
 
 /// Asks for confirmation, or says that there is nothing to send. `origin` is the page with the button.
@@ -206,9 +229,6 @@ fn ask(
         warning => warning,
     };
     let mut fields = selection.fields();
-    if back == endpoint_path(at) {
-        fields.push(("from", Place::Overview.as_str().to_owned()));
-    }
     fields.extend(plan.filter.ended_before_ms.map(|at_ms| ("counted_until", at_ms.to_string())));
     fields.extend([("key", Uuid::new_v4().to_string()), ("confirmed", "1".to_owned())]);
     let since_ms = selection.since_ms.or(plan.since_ms).unwrap_or(0).max(endpoint.config.created_ms);
@@ -253,11 +273,11 @@ fn warning(texts: &Texts, plan: &ReplayPlan) -> Option<String> {
 }
 
 async fn cancel(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    let replay = service.cancel_replay(&at.workspace, &at.endpoint).await?;
-    Ok(page.context.redirect(&list_of(page.texts, &at, &replay.filter).0))
+    service.cancel_replay(&at.workspace, &at.endpoint).await?;
+    Ok(page.context.redirect(&endpoint_path(&at)))
 }
 
-/// The path and the name of the list that has the events of a replay. Both lists show its progress.
+/// The path and the name of the list that has the events of a replay.
 fn list_of(texts: &Texts, at: &EndpointPath, filter: &ReplayFilter) -> (String, Text) {
     match filter.dropped {
         Some(true) => (format!("{}/dropped", endpoint_path(at)), texts.terms.dropped_events),

@@ -134,6 +134,22 @@ impl Page {
         if self.may_write() { Ok(()) } else { Err(form::read_only()) }
     }
 
+    /// Lets this session see the secret on the page at a path once.
+    pub async fn allow_single_view(&self, service: &Service, path: &str) -> Result<(), Problem> {
+        match &self.context.session {
+            Some(session) => session.allow_single_view(service, path).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Uses up that view. Returns whether there was one.
+    pub async fn take_single_view(&self, service: &Service, path: &str) -> Result<bool, Problem> {
+        match &self.context.session {
+            Some(session) if self.may_write() => session.take_single_view(service, path).await,
+            _ => Ok(false),
+        }
+    }
+
     /// The name of the token that the user has signed in with.
     pub fn token_name(&self) -> Option<&str> {
         self.context.session.as_ref()?.access().token_name()

@@ -18,6 +18,7 @@ use url::Url;
 
 use super::accept_language::preferred_locale;
 use super::flash::{self, Flash};
+use super::handover;
 use super::look::{self, Look};
 use crate::CONSOLE_PATH;
 use crate::access::customer_view;
@@ -37,6 +38,10 @@ pub struct RequestContext {
     pub path: String,
     pub session: Option<Session>,
     pub flash: Option<Flash>,
+    /// The cookie of a [`handover`], which is not verified yet.
+    pub handover: Option<String>,
+    /// Whether the request has sent a form.
+    is_form: bool,
     /// Whether this is `recadero dev`, which has a page of its own.
     pub is_demo: bool,
     /// Whether htmx requests a fragment of a page.
@@ -90,6 +95,8 @@ impl RequestContext {
                 }
             },
             flash: None,
+            handover: None,
+            is_form: !request.method().is_safe(),
             session: None,
             is_demo: service.demo.is_some(),
             demo_session: None,
@@ -102,6 +109,7 @@ impl RequestContext {
             look: Look::default(),
             is_look_new: false,
         };
+        context.handover = context.cookie(headers, handover::COOKIE);
         let remembered = Look::of_cookie(&context.cookie(headers, look::COOKIE).unwrap_or_default());
         context.look = remembered.after(request.uri());
         context.is_look_new = context.look != remembered;
@@ -135,6 +143,11 @@ impl RequestContext {
         let flash = self.session.as_ref().zip(self.cookie(headers, flash::COOKIE));
         self.flash = flash.and_then(|(session, cookie)| Flash::from_cookie(session, &cookie));
         Ok(())
+    }
+
+    /// The page of the console that contains the form, if the request has sent one.
+    pub fn form_page(&self) -> Option<&str> {
+        (self.is_form && self.path.starts_with(&*self.base)).then_some(self.path.as_str())
     }
 
     /// The session that the browser sent, not one that a demo has just opened.

@@ -22,19 +22,13 @@ pub fn routes() -> Router<Arc<Service>> {
 
 /// Redirects to the page.
 pub async fn redirect(service: &Service, page: &Page, at: &EndpointPath) -> Result<Response, Problem> {
-    if let Some(session) = &page.context.session {
-        session.allow_single_view(service, &endpoint_path(at)).await?;
-    }
+    page.allow_single_view(service, &endpoint_path(at)).await?;
     Ok(page.context.redirect(&format!("{}/created", endpoint_path(at))))
 }
 
 async fn show_once(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
-    let is_first = match &page.context.session {
-        Some(session) => session.take_single_view(&service, &endpoint_path(&at)).await?,
-        None => false,
-    };
-    if !is_first {
+    if !page.take_single_view(&service, &endpoint_path(&at)).await? {
         return Ok(page.context.redirect(&endpoint_path(&at)));
     }
     let page = page.in_workspace(&service, &at.workspace).await?;

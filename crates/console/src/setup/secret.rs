@@ -1,5 +1,5 @@
-//! The page that shows a signing secret, and the code that verifies signatures. It answers a form, so the secret is in no
-//! page that a link opens. `new_endpoint` has the one exception.
+//! The page that shows a signing secret, and the code that verifies signatures. It opens once after a form, so no link
+//! leads to a secret.
 
 use askama::Template;
 use askama::filters::HtmlSafe;

@@ -1,5 +1,8 @@
 //! Actions on an endpoint. Those with consequences ask first: `GET` shows the question, `POST` does it. Each redirects to
 //! a page that shows the result.
+//!
+//! The page with a secret opens once for each form, and only in the session that has sent it. Every view thus has its
+//! entry in the audit log, and the browser's history leads to the page with *Show secret* instead.
 
 use std::sync::Arc;
 
@@ -13,16 +16,20 @@ use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::credentials::signing::OVERLAP_HOURS;
 
-use super::questions;
+use super::questions::{self, endpoint_path};
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
 use crate::layout::page::Page;
 use crate::setup::secret;
 
+/// The parameter which says that the secret is new.
+const ROTATED: &str = "rotated";
+
 pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/disable", get(ask_disable).post(disable))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/reveal-secret", post(reveal_secret))
+        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/secret", get(show_secret))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/rotate-secret", get(ask_rotate).post(rotate))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/rotate-secret/finish", post(finish_rotation))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/delete", get(ask_delete).post(delete))
@@ -70,15 +77,38 @@ async fn rotate(
     // With the version, a form that is sent twice only rotates once.
     let version = IfMatch::version(form.get("version").parse().unwrap_or_default());
     let overlap_hours = form.get("overlap_hours").parse().unwrap_or(OVERLAP_HOURS);
-    let endpoint = service.rotate_secret(&at.workspace, &at.endpoint, &version, overlap_hours).await?;
-    let page = page.in_workspace(&service, &at.workspace).await?;
-    Ok(secret::page(&service, page, &at.workspace, &endpoint, secret::Occasion::SecretRotated))
+    service.rotate_secret(&at.workspace, &at.endpoint, &version, overlap_hours).await?;
+    page.allow_single_view(&service, &secret_path(&at)).await?;
+    Ok(page.context.redirect(&format!("{}?{ROTATED}=1", secret_path(&at))))
 }
 
 async fn reveal_secret(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    // An unknown endpoint is refused here, so that it leaves no entry in the audit log.
+    service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
+    page.allow_single_view(&service, &secret_path(&at)).await?;
+    Ok(page.context.redirect(&secret_path(&at)))
+}
+
+async fn show_secret(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
-    Ok(secret::page(&service, page, &at.workspace, &endpoint, secret::Occasion::SecretRevealed))
+    if !page.take_single_view(&service, &secret_path(&at)).await? {
+        return Ok(page.context.redirect(&format!("{}/signatures", endpoint_path(&at))));
+    }
+    let occasion = match params.get(ROTATED) {
+        Some(_) => secret::Occasion::SecretRotated,
+        None => secret::Occasion::SecretRevealed,
+    };
+    Ok(secret::page(&service, page, &at.workspace, &endpoint, occasion))
+}
+
+fn secret_path(at: &EndpointPath) -> String {
+    format!("{}/secret", endpoint_path(at))
 }
 
 async fn finish_rotation(

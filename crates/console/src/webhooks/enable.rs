@@ -197,7 +197,9 @@ async fn enable(
         Some(_) => await_first_event(&service, &at, &before).await.unwrap_or(FirstEvent::Pending),
         None => FirstEvent::None,
     };
-    Ok(summary(&service, page.texts, page.texts.enable.enabled, &before, &enabled, &first).redirect(&page, &back))
+    let message = summary(&service, page.texts, page.texts.enable.enabled, &before, &enabled, &first);
+    // The list of webhooks does not refresh, so it would not show the backlog being delivered.
+    Ok(message.redirect(&page, &endpoint_path(&at)))
 }
 
 /// Enables an endpoint whose held event has just been skipped, with the choice that loses least. Returns the message.

@@ -1,4 +1,4 @@
-//! The part of an endpoint's first page that changes: its state, figures, error quota, latest attempts and charts.
+//! The part of an endpoint's first page that changes: its state, replay, figures, error quota, latest attempts and charts.
 //!
 //! The browser polls it every two seconds. An open page therefore costs a few bounded reads, holds no connection, and
 //! misses nothing after a pause. Rejected: pushing updates over a connection. If the state has changed, the response
@@ -32,6 +32,7 @@ use super::story::Story;
 use crate::events::contacts;
 use crate::events::event::batch::may_hide_failures;
 use crate::events::event_log::{Column, EventLog, LoggedEvent};
+use crate::events::replay_progress::ReplayProgress;
 use crate::events::retries::{Retries, retries};
 use crate::layout::page::{Page, show};
 use crate::texts::{Text, Texts};
@@ -54,6 +55,7 @@ pub struct Live {
     /// Whether an attempt has failed in the last 24 hours.
     pub has_recent_failures: bool,
     story: Story,
+    replay: ReplayProgress,
     figures: Figures,
     delay: Option<Delay>,
     /// What would help if the receiver is far away.
@@ -150,6 +152,7 @@ impl Live {
             state,
             has_recent_failures: hours.iter().any(|hour| hour.failed > 0),
             story,
+            replay: ReplayProgress::find(service, page, &at).await?.in_live_part(),
             figures: figures.with_attempts(&hours),
             charts: has_attempts.then(|| [chart::attempts_per_hour(texts, &hours), chart::durations(texts, &hours)]),
             delay,

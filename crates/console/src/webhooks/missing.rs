@@ -17,9 +17,8 @@ use crate::widgets::timestamp::Timestamp;
 #[derive(Default)]
 pub struct Missing {
     pub lost: Option<LostNote>,
+    /// An endpoint has one replay at a time, so there is no button while one runs.
     pub button: Option<SendAgain>,
-    /// How far a running replay has got. An endpoint has one at a time, so there is no button meanwhile.
-    pub progress: Option<String>,
 }
 
 /// The events that were lost in an outage.
@@ -64,9 +63,8 @@ impl Missing {
             };
             missing.lost = Some(LostNote::new(page, &lost, way_back, replay.as_ref()));
         }
-        if let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running) {
-            missing.progress = Some((page.texts.replay.running)(replay.resent, replay.matched));
-        } else if may_resend(page, endpoint) {
+        let is_running = replay.is_some_and(|replay| replay.state == ReplayState::Running);
+        if !is_running && may_resend(page, endpoint) {
             let path = format!("{}{}", page.base(), endpoint_path(at));
             let offer = offer(service, page, endpoint, lost_since_ms);
             let button = offer.map(|(selection, label)| SendAgain::named(page, &path, &path, selection, label));

@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use recadero_api::Service;
-use recadero_api::request::path::EndpointPath;
+use recadero_api::request::path::{EndpointPath, EventPath};
 use recadero_core::credentials::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
 use recadero_core::store::records::Endpoint;
 
@@ -93,5 +93,10 @@ pub fn from_field(at: &EndpointPath, back: &str) -> Vec<(&'static str, String)> 
 }
 
 pub fn endpoint_path(at: &EndpointPath) -> String {
+    format!("/workspaces/{}/endpoints/{}", at.workspace, at.endpoint)
+}
+
+/// The overview of an event's endpoint. It shows the attempt that follows an action on the event.
+pub fn overview_path(at: &EventPath) -> String {
     format!("/workspaces/{}/endpoints/{}", at.workspace, at.endpoint)
 }

@@ -1,4 +1,7 @@
 //! Test events: the sample of a type, which can be edited before it is sent, and the request and response.
+//!
+//! The page after the form reads the result from the log. The log has no bodies of tests, so a sample is made again, and
+//! an edited body is handed over. If that is too large, or the test is not in the log, the form is answered directly.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,6 +11,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::history::attempts::Filter;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::setup::sample::EditedSample;
@@ -18,9 +22,11 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::events::chat_message::{ChatEvent, ChatMessage, Occasion};
 use recadero_core::ids::{EventId, EventType};
 use recadero_core::settings::subscription::is_subscribed;
-use recadero_core::store::records::{AttemptRow, Endpoint};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use recadero_texts::Explanation;
 use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
 
 use super::correction::Correction;
 use super::endpoint_head::Tab;
@@ -30,6 +36,7 @@ use super::quick_test::Place;
 use crate::access::form::FormData;
 use crate::events::event::exchange::AttemptDetails;
 use crate::layout::flash::Flash;
+use crate::layout::handover;
 use crate::layout::page::{Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names::Choice;
@@ -62,6 +69,59 @@ struct TestResult {
     correction: Correction,
     /// Whether the next step is on the overview.
     continues_repair: bool,
+}
+
+/// A test whose result the page shows.
+#[derive(Serialize, Deserialize)]
+struct SentTest {
+    /// The number of its attempt.
+    number: u64,
+    /// `None` if it was the sample.
+    edited_body: Option<String>,
+}
+
+impl SentTest {
+    /// Redirects to the page with the result, unless that page could not show it.
+    fn redirect(&self, page: &Page, at: &EndpointPath) -> Option<Response> {
+        // A test that is not in the log has no number.
+        if self.number == 0 {
+            return None;
+        }
+        match self.edited_body {
+            Some(_) => handover::redirect(page, &test_path(at), self),
+            None => Some(page.context.redirect(&format!("{}?attempt={}", test_path(at), self.number))),
+        }
+    }
+
+    /// Reads what [`Self::redirect`] has written.
+    fn of(page: &Page, at: &EndpointPath, params: &Params) -> Option<Self> {
+        match params.get("attempt") {
+            Some(number) => Some(Self { number: number.parse().ok()?, edited_body: None }),
+            None => handover::read(page, &test_path(at), params),
+        }
+    }
+
+    /// The event and its attempt, while the log has it.
+    async fn find(self, service: &Service, at: &EndpointPath) -> Result<Option<(QueuedEvent, Attempt)>, Problem> {
+        let before = self.number.saturating_add(1);
+        let rows = service.attempts(&at.workspace, &at.endpoint, &Filter::default(), Some(before), 1).await?;
+        let Some(attempt) = rows.into_iter().find(|it| it.number == self.number && it.is_test()) else {
+            return Ok(None);
+        };
+        let row = &attempt.row;
+        let sample = || Some(service.event_types.for_test(row.event_type.as_str())?.sample_with_id(&row.event_id));
+        let event = QueuedEvent {
+            id: row.event_id.clone(),
+            event_type: row.event_type.clone(),
+            contact: None,
+            traceparent: None,
+            at_ms: attempt.at_ms,
+            resend: false,
+            original_seq: None,
+            body: self.edited_body.or_else(sample).unwrap_or_default().into(),
+        };
+        Ok(Some((event, attempt)))
+    }
 }
 
 /// The event in the form.
@@ -109,9 +169,14 @@ async fn choose(
 ) -> Result<Response, Problem> {
     page.require_write()?;
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    if let Some(test) = SentTest::of(&page, &at, &params)
+        && let Some((sent, attempt)) = test.find(&service, &at).await?
+    {
+        return show_result(&service, page, &at, &endpoint, &sent, attempt).await;
+    }
     let event_type = params.get("event_type").unwrap_or_else(|| sample_type(&service, &endpoint.config.events));
     let event = Draft::sample(&service, event_type, "test");
-    let page = page.in_workspace(&service, &at.workspace).await?;
     show_event(&service, page, &at, &endpoint, event, None).await
 }
 
@@ -123,42 +188,63 @@ async fn send(
 ) -> Result<Response, Problem> {
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let mut page = page.in_workspace(&service, &at.workspace).await?;
-    let (texts, mut event) = (page.texts, Draft::of(&service, &form));
+    let event = Draft::of(&service, &form);
     let edited = event.edited(&service);
-    if edited.is_some() && !is_object(&event.body) {
+    let is_edited = edited.is_some();
+    if is_edited && !is_object(&event.body) {
         audit::describe_void();
-        page.context.flash = Some(Flash::failure(texts.test.not_an_object));
+        page.context.flash = Some(Flash::failure(page.texts.test.not_an_object));
         return show_event(&service, page, &at, &endpoint, event, None).await;
     }
     let (sent, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &event.event_type, edited).await?;
-    let advice = service.advice_after(page.url_access(), &at.workspace, &endpoint, Some(&attempt)).await;
-    let message = summary(&page, &service, &endpoint, &attempt.row);
     // A page under repair reads the result from the log. A test that is not in the log has no number.
     if let Some(place) = Place::parse(form.get("from"))
         && attempt.number > 0
     {
+        let advice = service.advice_after(page.url_access(), &at.workspace, &endpoint, Some(&attempt)).await;
         if advice.is_under_repair() {
             return Ok(page.context.redirect(&place.result_path(&at)));
         }
-        return Ok(message.redirect(&page, &endpoint_path(&at)));
+        return Ok(summary(&page, &service, &endpoint, &attempt.row).redirect(&page, &endpoint_path(&at)));
     }
-    page.context.flash = Some(message);
-    (event.id, event.body) = (sent.id.to_string(), indent(&String::from_utf8_lossy(&sent.body)));
-    let path = format!("{}{}", page.base(), endpoint_path(&at));
+    let edited_body = is_edited.then(|| String::from_utf8_lossy(&sent.body).into_owned());
+    let test = SentTest { number: attempt.number, edited_body };
+    match test.redirect(&page, &at) {
+        Some(redirect) => Ok(redirect),
+        None => show_result(&service, page, &at, &endpoint, &sent, attempt).await,
+    }
+}
+
+async fn show_result(
+    service: &Service,
+    mut page: Page,
+    at: &EndpointPath,
+    endpoint: &Endpoint,
+    sent: &QueuedEvent,
+    attempt: Attempt,
+) -> Result<Response, Problem> {
+    let advice = service.advice_after(page.url_access(), &at.workspace, endpoint, Some(&attempt)).await;
+    page.context.flash = Some(summary(&page, service, endpoint, &attempt.row));
+    let event = Draft {
+        event_type: sent.event_type.to_string(),
+        id: sent.id.to_string(),
+        body: indent(&String::from_utf8_lossy(&sent.body)),
+    };
+    let path = format!("{}{}", page.base(), endpoint_path(at));
     let mut explanation = None;
     if advice.cause().is_some_and(Cause::needs_repair) {
         explanation = Explanation::of_row(page.context.locale, &attempt.row, Some(&endpoint.config), &service.policy);
     }
-    let mut attempt = AttemptDetails::new(&service, &page, &path, &endpoint, Some(&sent), attempt, true);
+    let mut attempt = AttemptDetails::new(service, &page, &path, endpoint, Some(sent), attempt, true);
     // A test that counts as delivered can need one too.
     attempt.explanation = attempt.explanation.or(explanation);
-    let correction = Correction::new(&page, &path, &endpoint, &advice);
+    let correction = Correction::new(&page, &path, endpoint, &advice);
     let continues_repair = match advice.next_step() {
         Some(NextStep::Enable | NextStep::Resend) => true,
         Some(NextStep::Test) => endpoint.disabled.is_some(),
         _ => false,
     };
-    show_event(&service, page, &at, &endpoint, event, Some(TestResult { attempt, correction, continues_repair })).await
+    show_event(service, page, at, endpoint, event, Some(TestResult { attempt, correction, continues_repair })).await
 }
 
 async fn show_event(
@@ -197,6 +283,10 @@ async fn show_event(
         result,
         page,
     }))
+}
+
+fn test_path(at: &EndpointPath) -> String {
+    format!("{}/test", endpoint_path(at))
 }
 
 /// The first event type with a sample among these subscriptions, or any with a sample. If none has one, any type

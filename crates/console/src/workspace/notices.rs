@@ -8,6 +8,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
+use recadero_api::request::page::Params;
 use recadero_api::request::path::{NoticePath, WorkspacePath};
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
@@ -19,6 +20,9 @@ use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show_as};
 use crate::layout::problem::explain;
 use crate::texts::{Text, Texts};
+
+/// The parameter which says that a form has just made a secret.
+const NEW_SECRET: &str = "new_secret";
 
 #[derive(Template)]
 #[template(path = "console/workspace/notices.html")]
@@ -78,8 +82,14 @@ async fn list(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
+    params: Params,
 ) -> Result<Response, Problem> {
-    show(page, &service, &workspace, Change::default()).await
+    let mut change = Change::default();
+    if params.get(NEW_SECRET).is_some() && page.take_single_view(&service, &notices_path(&workspace)).await? {
+        change.channel = Some(Channel::Webhook);
+        change.secret = service.notice_secret(&workspace).await?;
+    }
+    show(page, &service, &workspace, change).await
 }
 
 async fn set(
@@ -91,9 +101,10 @@ async fn set(
     let value = form.get("url").to_owned();
     let channel = Some(at.channel);
     match service.set_notice_url(&at.workspace, at.channel, &value).await {
-        // The secret is shown only now, so there is no redirect.
         Ok(set) if set.secret.is_some() => {
-            show(page, &service, &at.workspace, Change { channel, secret: set.secret, ..Change::default() }).await
+            let path = notices_path(&at.workspace);
+            page.allow_single_view(&service, &path).await?;
+            Ok(page.context.redirect(&format!("{path}?{NEW_SECRET}=1")))
         }
         Ok(_) => Ok(Flash::success(page.texts.notices.saved).redirect(&page, &notices_path(&at.workspace))),
         Err(problem) if problem.field().is_some() => {

@@ -17,7 +17,7 @@ use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page};
 use crate::texts::{Text, Texts};
 use crate::webhooks::enable;
-use crate::webhooks::questions::endpoint_path;
+use crate::webhooks::questions::{endpoint_path, overview_path};
 use crate::widgets::confirm::Question;
 use crate::widgets::timestamp::duration;
 use crate::widgets::webhook_name::WebhookName;
@@ -30,7 +30,7 @@ pub fn routes() -> Router<Arc<Service>> {
 
 async fn retry(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     service.unblock(&at, Unblock::Retry).await?;
-    Ok(Flash::success(page.texts.event.retried).redirect(&page, &event_path(&at)))
+    Ok(Flash::success(page.texts.event.retried).redirect(&page, &overview_path(&at)))
 }
 
 async fn ask_skip(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {

@@ -77,6 +77,10 @@ document.addEventListener('submit', (event) => {
 // The browser may show the page again as it was left.
 addEventListener('pageshow', () => document.querySelectorAll('[aria-busy]').forEach((it) => it.removeAttribute('aria-busy')));
 
+// A form that is refused gets a page instead of a redirect. Back and Reload then open the form's page, and send nothing.
+const formPage = document.querySelector('meta[name=form-page]');
+if (formPage) history.replaceState(null, '', formPage.content + location.hash);
+
 // A page in a frame tells its host how high it is. Only the operator's sites can be that host.
 if (parent !== window) {
   const tellHeight = () => parent.postMessage({ type: 'recadero:height', height: Math.ceil(root.getBoundingClientRect().height) }, '*');
