@@ -216,13 +216,13 @@ async fn the_console_finds_an_event_by_its_id_and_by_its_day(kind: StoreKind) {
     assert_eq!(shown(&browser.get(&format!("{list}?event_id=first-1")).await.text), [true, false, false]);
     let day = browser.get(&format!("{list}?day=2026-01-02")).await.text;
     assert_eq!(shown(&day), [false, false, true]);
-    assert!(day.contains("Resend this day"));
+    assert!(day.contains("Resend events"));
     // In New York, that midnight was on the evening before.
     assert_eq!(shown(&browser.get(&format!("{list}?day=2025-12-31&offset=300")).await.text), [true, true, false]);
     let older = link(&browser.get(&list).await.text, "Look further back").unwrap();
     assert_eq!(shown(&browser.get(&older).await.text), [true, true, true]);
     let mut reader = Browser::of(&it, "acme", true).await;
-    assert!(!reader.get(&format!("{list}?day=2026-01-02")).await.text.contains("Resend this day"));
+    assert!(!reader.get(&format!("{list}?day=2026-01-02")).await.text.contains("Resend events"));
 }
 
 #[tokio::test]

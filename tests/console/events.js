@@ -62,7 +62,7 @@ module.exports = (shared) => describe("events", { concurrency: false }, () => {
     it("users can filter attempts and share the URL of the result", async () => {
         await user.open(`${endpointPath}/attempts`);
         await page.locator("summary").filter({ hasText: "More filters" }).click();
-        await page.getByLabel("Contact ID").fill("c-whatsapp");
+        await page.getByLabel("Contact ID", { exact: true }).fill("c-whatsapp");
         await user.checkPage("attempts-filters");
         await page.getByRole("button", { name: "Filter" }).click();
         await page.waitForURL(/contact_id=c-whatsapp/);
@@ -70,7 +70,7 @@ module.exports = (shared) => describe("events", { concurrency: false }, () => {
         assert.deepEqual(await events(), ["m-2"]);
         await page.reload();
         assert.deepEqual(await events(), ["m-2"]);
-        assert.equal(await page.getByLabel("Contact ID").inputValue(), "c-whatsapp");
+        assert.equal(await page.getByLabel("Contact ID", { exact: true }).inputValue(), "c-whatsapp");
     });
 
     it("a row opens its event next to the list, with JSON in colour", async () => {

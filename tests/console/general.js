@@ -58,6 +58,7 @@ module.exports = (shared) => describe("general", { concurrency: false }, () => {
         await user.open(WORKSPACE);
         const navigation = page.getByRole("navigation", { name: "Workspace" });
         for (const name of ["Event types", "Notices", "Audit log", "Erase personal data", "Webhooks"]) {
+            if (!["Notices", "Webhooks"].includes(name)) await navigation.getByText("More").click();
             await navigation.getByRole("link", { name }).click();
             await page.getByRole("heading", { level: 1, name }).waitFor();
             assert.equal(await navigation.locator("[aria-current]").textContent(), name);

@@ -78,8 +78,9 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
 
     it("users find an event of eight days ago by its id, with its payload and attempts", async () => {
         await user.checkPage("history-today");
-        await page.getByLabel("Event ID").fill("evt-0");
-        await page.getByRole("button", { name: "Find" }).click();
+        await page.locator("#filter-menu > summary").click();
+        await page.getByLabel("Event ID", { exact: true }).fill("evt-0");
+        await page.getByRole("button", { name: "Filter" }).click();
         await page.waitForURL(/event_id=evt-0/);
         await user.checkPage("history-found");
         await page.locator("#rows tbody th a").first().click();
@@ -90,8 +91,9 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
 
     it("users resend that day, and the receiver has it all in order", async () => {
         await user.open(`${endpointPath}/attempts`);
+        await page.locator("#period-menu > summary").click();
         await page.getByLabel(/^Day/).fill(day);
-        await page.getByRole("button", { name: "Find" }).click();
+        await page.getByRole("button", { name: "Filter" }).click();
         await page.getByText(`${EVENTS} events`).waitFor();
         await user.checkPage("history-day");
         receiver.requests.length = 0;

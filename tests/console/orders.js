@@ -53,6 +53,7 @@ module.exports = (shared) => describe("orders", { concurrency: false }, () => {
             await user.open(path);
             return user;
         };
+        const openFilters = (page) => page.locator("summary").filter({ hasText: words.more }).click();
         const enter = async (page, label, text) => {
             await page.getByLabel(label).fill(text);
             await Promise.all([page.waitForEvent("load"), page.getByLabel(label).press("Enter")]);
@@ -67,6 +68,7 @@ module.exports = (shared) => describe("orders", { concurrency: false }, () => {
             await page.locator("#searching summary").click();
             await page.getByText(words.searched).waitFor();
             await user.checkPage(`orders-found-${language}`);
+            await openFilters(page);
             await enter(page, words.type, "order.refunded");
             await page.getByText(words.none).waitFor();
             await user.close();
@@ -76,13 +78,14 @@ module.exports = (shared) => describe("orders", { concurrency: false }, () => {
             const user = await open(`${endpointPath}/attempts`);
             const { page } = user;
             await user.screenshot(`orders-list-${language}`);
-            await page.getByText(words.more).click();
+            await openFilters(page);
             await enter(page, words.subject, "nobody");
             await page.getByRole("button", { name: words.again }).click();
             await page.getByRole("link", { name: words.back }).waitFor();
             await user.checkPage(`orders-nothing-${language}`);
             await page.getByRole("link", { name: words.back }).click();
             await page.waitForURL(/contact_id=nobody/);
+            await openFilters(page);
             await enter(page, words.subject, `customer-${customer}`);
             await user.checkPage(`orders-filtered-${language}`);
             await page.getByRole("button", { name: words.again }).click();

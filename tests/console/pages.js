@@ -133,7 +133,7 @@ module.exports = (shared) => describe("pages", { concurrency: false }, () => {
         ]) {
             await user.open(path);
             await page.getByText("Read-only access").waitFor();
-            assert.equal(await page.locator("main form[method=post], .menu").count(), 0, path);
+            assert.equal(await page.locator("main form[method=post], .actions .menu").count(), 0, path);
             for (const action of ["Enable", "Disable", "Edit", "Delete", "Resend", "Test"]) {
                 assert.equal(await page.locator("main").getByRole("link", { name: action }).count(), 0, `${path}: ${action}`);
             }

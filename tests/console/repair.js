@@ -113,7 +113,7 @@ module.exports = (shared) => describe("a repair", { concurrency: false }, () => 
         await user.open(`${path}/attempts`);
         await publish();
         await page.locator("#new a").waitFor();
-        assert.ok((await page.locator("#event_id").boundingBox()).width >= 150);
+        assert.ok((await page.locator("#query").boundingBox()).width >= 150);
         await user.checkPage("repair-events-375");
     });
 
@@ -122,14 +122,16 @@ module.exports = (shared) => describe("a repair", { concurrency: false }, () => 
         /** Returns the first and the last second that the list's button would resend. */
         async function periodOf(fields) {
             await user.open(`${path}/attempts?event_type=message.received`);
+            await page.locator("#period-menu > summary").click();
             for (const [name, value] of Object.entries(fields)) await page.locator(`#${name}`).fill(value);
-            await page.getByRole("button", { name: "Find" }).click();
+            await page.getByRole("button", { name: "Filter" }).click();
             await page.waitForURL(/since=/);
             return Promise.all(["since", "until"].map((name) => page.locator(`.send-again [name=${name}]`).inputValue()));
         }
         assert.deepEqual(await periodOf({ since: "2026-10-24T10:00", until: "2026-10-25T18:00" }), ["2026-10-24T08:00:00.000Z", "2026-10-25T16:59:59.000Z"]);
         assert.deepEqual(await periodOf({ day: "2026-10-25" }), ["2026-10-24T22:00:00.000Z", "2026-10-25T22:59:59.000Z"]);
 
+        await page.locator("#period-menu > summary").click();
         await page.getByRole("link", { name: "Last week" }).click();
         await page.waitForURL(({ searchParams }) => !searchParams.has("day") && searchParams.get("event_type") === "message.received");
         const since = new Date(await page.locator(".send-again [name=since]").inputValue());

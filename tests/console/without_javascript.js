@@ -87,7 +87,7 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
         await until("event two to be dropped", async () => (await dropped()).some(({ event_id }) => event_id === "two"));
         receiver.status = 200;
         await user.open(`${endpointPath}/dropped`);
-        await page.locator("summary").filter({ hasText: "More filters" }).click();
+        await page.locator("summary").filter({ hasText: "Period" }).click();
         await page.getByLabel("Dropped since").fill("2020-01-01T00:00:01");
         await page.getByRole("button", { name: "Filter" }).click();
         await page.waitForURL(/since=2020/);
@@ -101,6 +101,7 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
 
     it("users can filter attempts and change the language", async () => {
         await user.open(`${endpointPath}/attempts`);
+        await page.locator(".views summary").click();
         await page.getByRole("link", { name: /^Failed attempts \d+$/ }).click();
         await page.waitForURL(/outcome=failed/);
         await page.locator("#rows").getByText("HTTP 500").first().waitFor();

@@ -237,6 +237,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
 
     it("users can filter attempts", async () => {
         await user.open(`${endpointPath}/attempts`);
+        await page.locator(".views summary").click();
         await page.getByRole("link", { name: /^Failed attempts \d+$/ }).click();
         await page.waitForURL(/outcome=failed/);
         await page.locator("#rows").getByText("HTTP 503").first().waitFor();
@@ -257,6 +258,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         assert.equal(await page.locator("#rows tbody th").first().textContent(), first);
         await page.getByRole("link", { name: "1 new attempt" }).click();
         await page.getByRole("rowheader", { name: "announced" }).waitFor();
+        await page.locator("#filter-menu > summary").click();
         await page.getByRole("link", { name: "Live updates" }).click();
         await publish("live", "ana");
         await page.getByRole("rowheader", { name: "live" }).waitFor();
@@ -309,6 +311,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
 
     it("users can erase the data of a contact", async () => {
         await user.open("/console/workspaces/acme");
+        await page.locator(".tabs summary").click();
         await page.getByRole("link", { name: "Erase contact data" }).click();
         await page.getByLabel("Contact ID").fill("ana");
         await user.checkPage("erase");

@@ -113,8 +113,18 @@ async fn discarded_events_are_sent_if_the_owner_selects_them() {
     let shop = three_drops_after_a_discard(HOUR).await;
     assert_eq!(shop.press("/dropped?reason=discarded", "/replay", "").await, ids(0..200));
     let shop = three_drops_after_a_discard(TWO_WEEKS).await;
-    assert!(shop.forms("/attempts", "/replay").await[0].contains("name=\"include_discarded\" value=\"1\">"));
-    assert_eq!(shop.press("/attempts", "/replay", "&include_discarded=1").await, ids(0..204));
+    let mut form = shop.forms("/attempts", "/replay").await.remove(0);
+    let mut question = String::new();
+    // Each confirmation has a button that leads to the other one.
+    for (count, button) in [(4, "Include"), (204, "Leave out"), (4, "Include"), (204, "Leave out")] {
+        let page = shop.site.ask(action_of(&form), hidden_fields(&form)).await;
+        question = between(&page, "question\"", "</form>").next().unwrap().to_owned();
+        form = between(&page, "<form class=\"send-again", "</form>").next().unwrap().to_owned();
+        assert!(number_in(&question) == Some(count) && form.contains(button), "{page}");
+    }
+    assert_eq!(shop.arrivals().await, ids(0..0));
+    assert_eq!(shop.site.request("POST", action_of(&question), hidden_fields(&question)).await.status(), 303);
+    assert_eq!(shop.arrivals().await, ids(0..204));
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,6 +3,7 @@
 pub(crate) mod attempt_summary;
 pub(crate) mod attempts;
 pub(crate) mod contacts;
+mod controls;
 pub(crate) mod dropped;
 pub(crate) mod event;
 pub(crate) mod event_log;

@@ -36,10 +36,8 @@ macro_rules! replace {
 
 replace! {
     event_list.contact { en: "Subject", es: "Sujeto" }
-    workspace_events.field {
-        en: "Event ID or subject ID, or text in the body",
-        es: "ID de evento o de sujeto, o texto del cuerpo",
-    }
+    workspace_events.field { en: "ID, or text in the body", es: "ID o texto del cuerpo" }
+    workspace_events.field_for_ids { en: "Event ID or subject ID", es: "ID de evento o de sujeto" }
     workspace_events.unwanted_kept {
         en: "It also has those that no webhook wanted, from the day on which we began to keep them.",
         es: "También contiene los que ningún webhook pedía, desde que empezamos a conservarlos.",

@@ -13,6 +13,7 @@ use crate::service::{StoreKind, lane};
 promises! {
     a_workspace_that_has_only_its_log_can_be_searched_and_deleted,
     a_contact_is_found_after_the_store_has_forgotten_its_events,
+    rows_name_the_contact_from_the_archive_to_those_who_may_read_payloads,
     the_log_is_listed_in_pages_with_the_newest_event_first,
     without_its_storage_a_search_has_what_the_store_has_and_says_so,
     right_after_a_burst_the_body_is_there_and_a_replay_is_counted_and_shown,
@@ -43,6 +44,24 @@ async fn a_contact_is_found_after_the_store_has_forgotten_its_events(kind: Store
         assert!(page.contains("No event was found.") && page.contains("no webhook wanted are not kept"), "{page}");
     }
     assert_eq!(browser.get(&format!("{EVENTS}/old-7")).await.status, 404);
+}
+
+async fn rows_name_the_contact_from_the_archive_to_those_who_may_read_payloads(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.append_for(&endpoint, 0, "old", Some("7"), r#"{"contact":{"id":7,"firstName":"Marta","lastName":"Gil"}}"#).await;
+    it.deliver(&endpoint).await;
+    it.after(8 * DAY).await;
+    let mut owner = Browser::of(&it, "acme", true).await;
+    for query in ["", "7", "gil"] {
+        let page = owner.get(&format!("{EVENTS}?query={query}")).await.text;
+        assert!(page.contains("<bdi>Marta Gil</bdi>") && page.contains("Name, phone, text or ID"), "{query}: {page}");
+    }
+    let page = staff(&it).await.get(EVENTS).await.text;
+    assert_eq!(rows(&page), ["old Delivered"]);
+    assert!(!page.contains("Marta") && page.contains("Event ID or contact ID"), "{page}");
+    assert_eq!(it.delete("/v1/workspaces/acme/contacts/7/data").await.status, 200);
+    assert!(!owner.get(EVENTS).await.text.contains("Marta"));
 }
 
 async fn the_log_is_listed_in_pages_with_the_newest_event_first(kind: StoreKind) {

@@ -68,7 +68,7 @@ async fn send_again_takes_the_filters_of_the_list_wherever_the_events_are_kept(k
     let nothing = ask(&mut browser, &endpoint, "attempts?event_type=contact.created").await.text;
     assert!(link(&nothing, "Go back").unwrap().ends_with("/attempts?event_type=contact.created"));
     let by_status = browser.get(&format!("{}/attempts?status=5xx", endpoint.replace("/v1", "/console"))).await.text;
-    assert!(!by_status.contains("Resend events") && by_status.contains("cannot be resent together"), "{by_status}");
+    assert!(!by_status.contains("Resend events"), "{by_status}");
 
     let question = ask(&mut browser, &endpoint, "attempts?contact_id=of-e-0").await;
     assert!(question.text.contains("Resend 1 event?") && question.text.contains("Contact ID: of-e-0"), "{question:?}");

@@ -6,11 +6,14 @@ use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use serde_json::json;
 
-use crate::console::{Browser, location};
+use super::events::{EVENTS, staff};
+use crate::console::{Browser, link, location};
 use crate::service::{Service, StoreKind};
 
 promises! {
-    every_list_has_the_filters_with_their_counts,
+    every_list_has_the_states_with_their_counts,
+    the_search_field_of_a_webhook_leads_to_the_search_of_the_workspace,
+    filters_are_named_can_be_removed_and_stay_when_the_state_changes,
     rows_name_the_contact_to_those_who_may_read_payloads_until_it_is_erased,
     a_failed_attempt_is_explained_and_its_response_comes_first,
     a_delivery_says_nothing_about_further_attempts,
@@ -54,36 +57,82 @@ fn in_rows<'a>(page: &'a str, from: &str, to: &str) -> Vec<&'a str> {
     all_between(all_between(page, "<table", "</table>")[0], from, to)
 }
 
-/// The links of the filters, such as `Failed <b>2</b>`, and the current one.
-fn filters(page: &str) -> (Vec<&str>, &str) {
-    let pills = all_between(page, "class=\"pills\"", "</ul>")[0];
-    let labels = all_between(pills, "<a ", "</a>").into_iter().map(|link| link.split_once('>').unwrap().1);
-    (labels.collect(), all_between(pills, "aria-current=\"true\">", " <b>")[0])
+/// The links of the states, such as `Dropped <b>2</b>`, and the current one.
+fn states(page: &str) -> (Vec<&str>, &str) {
+    let views = all_between(page, "class=\"views\"", "</nav>")[0];
+    let labels = all_between(views, "<a ", "</a>").into_iter().map(|link| link.split_once('>').unwrap().1);
+    (labels.collect(), all_between(views, "aria-current=\"true\">", "</a>")[0])
 }
 
-async fn every_list_has_the_filters_with_their_counts(kind: StoreKind) {
+/// The ids of the events in a list.
+fn ids(page: &str) -> Vec<&str> {
+    if page.contains("<table") { in_rows(page, "<code>", "<") } else { Vec::new() }
+}
+
+async fn every_list_has_the_states_with_their_counts(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let (_, path) = endpoint_with_events(&service).await;
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let expected: [(_, &[_]); 8] = [
+        ("Sent", &["retried", "dropped", "delivered"]),
+        ("Delivered <b>1</b>", &["delivered"]),
+        ("Waiting <b>2</b>", &["retried", "waiting"]),
+        ("Dropped <b>1</b>", &["dropped"]),
+        ("Failed attempts <b>2</b>", &["retried", "dropped"]),
+        ("Tests", &[]),
+        ("Skipped automatically", &[]),
+        ("Skipped or discarded by hand", &[]),
+    ];
+    let labels = expected.map(|(label, _)| label).to_vec();
+    let first = browser.get(&format!("{path}/attempts")).await.text;
+    for (label, events) in expected {
+        let page = browser.get(&link(&first, label).unwrap()).await.text;
+        let current = if label.ends_with("by hand") { "Dropped <b>1</b>" } else { label };
+        assert_eq!((states(&page), ids(&page)), ((labels.clone(), current), events.to_vec()));
+        assert!(events.is_empty() || page.contains("<aside"), "{label} opens an event beside the list");
+    }
+    let unused = service.endpoint().await.replace("/v1", "/console");
+    assert!(first.contains("Resend events"), "{first}");
+    assert!(!browser.get(&format!("{unused}/attempts")).await.text.contains("Resend events"), "nothing to resend");
+}
+
+async fn the_search_field_of_a_webhook_leads_to_the_search_of_the_workspace(kind: StoreKind) {
     let service = Service::start(kind).await;
     let (_, path) = endpoint_with_events(&service).await;
     let mut browser = Browser::of(&service, "acme", true).await;
-    let counts =
-        ["Sent <b>3</b>", "Delivered <b>1</b>", "Waiting <b>2</b>", "Failed attempts <b>2</b>", "Dropped <b>1</b>"];
-    let first = browser.get(&format!("{path}/attempts")).await.text;
-    let links = all_between(all_between(&first, "class=\"pills\"", "</ul>")[0], "href=\"", "\"");
-    let expected: [(_, &[_]); 5] = [
-        ("Sent", &["retried", "dropped", "delivered"]),
-        ("Delivered", &["delivered"]),
-        ("Waiting", &["retried", "waiting"]),
-        ("Failed attempts", &["retried", "dropped"]),
-        ("Dropped", &["dropped"]),
-    ];
-    assert_eq!(links.len(), expected.len());
-    for (link, (current, events)) in links.into_iter().zip(expected) {
-        let page = browser.get(link).await.text;
-        assert_eq!((filters(&page), in_rows(&page, "<code>", "<")), ((counts.to_vec(), current), events.to_vec()));
-        assert!(page.contains("<aside"), "{link} opens an event beside the list");
+    for list in ["attempts", "queue", "dropped"] {
+        let page = browser.get(&format!("{path}/{list}?query=")).await.text;
+        assert!(page.contains("placeholder=\"Event ID or contact ID\""), "there is no archive: {page}");
+        let search = browser.get(&format!("{path}/{list}?query=a%26b&status=5xx&day=2026-01-01&offset=-60")).await;
+        assert_eq!(location(&search), format!("{EVENTS}?query=a%26b&day=2026-01-01&offset=-60"));
     }
-    let unused = service.endpoint().await.replace("/v1", "/console");
-    assert!(!browser.get(&format!("{unused}/attempts")).await.text.contains("More filters"), "nothing to filter");
+    for (contact, name) in [("1", "Ana &#60;Lim&#62;"), ("2", "bo@shop.test"), ("3", "Cruz")] {
+        let search = format!("{EVENTS}?query={contact}&day=2026-01-01");
+        assert_eq!(in_rows(&browser.get(&search).await.text, "<bdi>", "<"), [name]);
+        let page = staff(&service).await.get(&search).await.text;
+        assert!(ids(&page).len() == 1 && !page.contains(name), "staff may not read payloads: {page}");
+    }
+    assert_eq!(ids(&browser.get(&format!("{EVENTS}?query=1&day=2026-01-02")).await.text), [""; 0]);
+}
+
+async fn filters_are_named_can_be_removed_and_stay_when_the_state_changes(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let (_, path) = endpoint_with_events(&service).await;
+    let mut browser = Browser::of(&service, "acme", true).await;
+    let page = browser.get(&format!("{path}/attempts?outcome=failed&day=2026-01-02&contact_id=2")).await.text;
+    let applied = all_between(&page, "class=\"applied\" href=\"", "</a>");
+    let expected: [(_, &[_]); 3] = [("Failed attempts", &[]), ("2026-01-02", &["dropped"]), ("2", &[])];
+    assert_eq!(applied.len(), expected.len(), "{page}");
+    for (filter, (value, events_without_it)) in applied.into_iter().zip(expected) {
+        assert_eq!(all_between(filter, "<bdi>", "<"), [value]);
+        let without = filter.split('"').next().unwrap().replace("&#38;", "&");
+        assert_eq!(ids(&browser.get(&without).await.text), events_without_it, "{without}");
+    }
+    assert_eq!(link(&page, "Clear filters"), Some(format!("{path}/attempts?outcome=failed")));
+    let dropped = link(&page, "Dropped <b>1</b>").unwrap();
+    assert_eq!(dropped, format!("{path}/dropped?contact_id=2&day=2026-01-02"));
+    assert_eq!(ids(&browser.get(&dropped).await.text), [""; 0]);
+    assert_eq!(ids(&browser.get(&dropped.replace("01-02", "01-01")).await.text), ["dropped"]);
 }
 
 async fn rows_name_the_contact_to_those_who_may_read_payloads_until_it_is_erased(kind: StoreKind) {
@@ -137,7 +186,8 @@ async fn a_delivery_says_nothing_about_further_attempts(kind: StoreKind) {
 
 async fn a_test_event_is_marked_and_is_no_failure_of_the_webhook(kind: StoreKind) {
     let service = Service::start(kind).await;
-    let path = service.endpoint().await.replace("/v1", "/console");
+    let endpoint = service.endpoint().await;
+    let path = endpoint.replace("/v1", "/console");
     *service.receivers.answer.lock().unwrap() = AttemptResult::Response { status: 404, excerpt: "no\nhook".to_owned() };
     let mut browser = Browser::of(&service, "acme", false).await;
     let form = browser.get(&format!("{path}/test")).await;
@@ -145,14 +195,17 @@ async fn a_test_event_is_marked_and_is_no_failure_of_the_webhook(kind: StoreKind
     assert!(result.contains("there is nothing at this URL") && result.contains("x-webhook-test: true"), "{result}");
     let list = browser.get(&format!("{path}/attempts")).await.text;
     assert_eq!(in_rows(&list, "class=\"tag\">", "<"), ["Test"]);
-    assert!(
-        filters(&list).0.contains(&"Failed attempts <b>0</b>") && filters(&list).0.contains(&"Sent <b>1</b>"),
-        "{list}"
-    );
+    assert!(states(&list).0.contains(&"Failed attempts <b>0</b>"), "{list}");
     assert!(!browser.get(&format!("{path}/attempts?outcome=failed")).await.text.contains("<table"));
     let event = browser.get(in_rows(&list, "<a id=\"row-1\" href=\"", "\"")[0]).await.text;
     assert!(event.contains("A test event with invented data.") && event.contains(">no\nhook</pre>"), "{event}");
     assert!(!event.contains("Dropped") && !event.contains("1 of 4"), "{event}");
+
+    service.append(&endpoint, "real").await;
+    service.attempt(&endpoint, Outcome::Delivered, AfterFailure::Drop).await;
+    let tests = browser.get(&link(&list, "Tests").unwrap()).await.text;
+    assert_eq!(ids(&tests), ids(&list));
+    assert!(!tests.contains("Resend events"), "a replay has no such filter: {tests}");
 }
 
 async fn a_resent_event_does_not_claim_to_have_been_received_then(kind: StoreKind) {

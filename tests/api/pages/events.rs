@@ -142,7 +142,7 @@ async fn a_search_says_how_far_it_has_looked(kind: StoreKind) {
     assert_eq!(rows(&browser.get(&format!("{EVENTS}?query=c499")).await.text), ["e499 Waiting"]);
     assert_eq!(location(&browser.get(&format!("{EVENTS}?query=e502")).await), format!("{EVENTS}/e502"));
     let counts = browser.get(&format!("{}/attempts", endpoint.replace("/v1", "/console"))).await.text;
-    assert!(counts.contains("These counts may lack events that were sent before <time"), "{counts}");
+    assert!(counts.contains("The counts at the top may lack events that were sent before <time"), "{counts}");
 }
 
 async fn without_the_scope_the_pages_of_an_event_have_its_attempts_and_no_payload(kind: StoreKind) {

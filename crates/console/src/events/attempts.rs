@@ -21,11 +21,13 @@ use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::clock::millis;
 use recadero_core::failures::FailureCause;
 use recadero_core::ids::EventId;
+use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 
 use self::query::{Before, LogQuery};
 use super::attempt_summary::path_segment;
 use super::contacts;
+use super::controls::{Controls, Field, Filters};
 use super::event_log::{Column, EventLog, LoggedEvent, Position};
 use super::replay_progress::ReplayProgress;
 use super::send_again::{SendAgain, may_resend};
@@ -38,9 +40,9 @@ use crate::widgets::continuation::Continuation;
 use crate::widgets::list_page::PageLinks;
 use crate::widgets::panel::Panel;
 use crate::widgets::periods::Periods;
-use crate::widgets::sort::Heading;
+use crate::widgets::sort::{Heading, Sort};
 use crate::widgets::timestamp::{Timestamp, duration};
-use crate::widgets::{event_names, list_page, result, time_field};
+use crate::widgets::{list_page, result};
 
 /// Events per page.
 const PAGE_ROWS: usize = 25;
@@ -54,14 +56,8 @@ struct Attempts {
     page: Page,
     texts: &'static Texts,
     tab: EndpointTab,
-    views: Views,
-    /// Whether the log has anything to filter.
-    has_events: bool,
+    controls: Controls,
     query: LogQuery,
-    /// Event types to filter by, with their names.
-    event_types: Vec<(String, String)>,
-    /// Reasons of failures, with their names.
-    reasons: Vec<(&'static str, String)>,
     /// How many events match the filters.
     count: String,
     headings: [Heading; 2],
@@ -84,9 +80,7 @@ struct Attempts {
     /// The same part, if nothing has matched so far.
     continuation: Option<Continuation>,
     progress: ReplayProgress,
-    periods: Periods,
-    may_resend: bool,
-    /// `None` if the list has a filter that a replay lacks.
+    /// `None` if the user may not resend, or the list has a filter that a replay lacks.
     send_again: Option<SendAgain>,
     /// The queries of other pages: the newest one without and with automatic updates, and the one that counts new attempts.
     newest: String,
@@ -117,6 +111,9 @@ async fn list(
     State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
+    if let Some(search) = Controls::redirect_to_search(&page, &at.workspace, &params) {
+        return Ok(search);
+    }
     let (texts, mut query) = (page.texts, LogQuery::of(&params)?);
     let seek = list_page::seek(&params, Position::parse)?;
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
@@ -130,13 +127,14 @@ async fn list(
     let filter = query.filter(&endpoint.config);
     let before = newest.map(|newest| newest.saturating_add(1)).or(query.before.map(Before::end));
     let history = service.history(&at.workspace);
-    let log = if query.looks_back() && service.has_archive() {
+    let mut log = if query.looks_back() && service.has_archive() {
         let mut part = EventLog::read_part(&history, &endpoint, &filter, before).await?;
         part.totals = EventLog::read(&service, &at, &Filter::default(), None).await?.totals;
         part
     } else {
         EventLog::read(&service, &at, &filter, newest).await?
     };
+    log.retain(|attempt| query.admits(attempt));
     let is_incomplete = log.is_incomplete;
     let older = match log.older {
         Some(number) => Some(Before::Number(number)),
@@ -144,20 +142,12 @@ async fn list(
         None => None,
     };
     let older = older.map(|before| LogQuery { before: Some(before), ..query.clone() }.to_url_query("", ""));
-    let what = if query.outcome == "failed" {
-        texts.replay.these_dropped
-    } else if !query.day.is_empty() {
-        texts.replay.this_day
-    } else if query.has_filter() {
-        texts.replay.these
-    } else {
-        texts.replay.all
-    };
-    let selection = query.to_selection(&endpoint.config);
-    let send_again = selection.map(|selection| SendAgain::of_log(&service, &page, path, selection, what));
     let count_new = query.to_url_query("after", &log.newest.unwrap_or_default().to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
-    let (reach, extent) = history.reach(&endpoint).await?;
+    let (reach, mut extent) = history.reach(&endpoint).await?;
+    if !query.can_be_archived() {
+        extent = None;
+    }
     let is_part = extent.is_some() && log.older.is_some();
     let count = if is_part { texts.log.events_in_part } else { texts.log.events };
     let (count, totals) = (count(log.count()), log.totals);
@@ -193,12 +183,24 @@ async fn list(
         }
         _ => None,
     };
+    let is_first_page = list.is_first() && query.before.is_none();
+    let refresh = query.to_url_query("live", "1");
+    let mut controls = Controls::new(&service, &page, &at.workspace, format!("{path}/attempts")).await?;
+    controls.views = Some(Views::new(texts, (path, &params), &endpoint, totals, query.view));
+    if is_first_page && !query.is_live {
+        controls.live = Some(format!("{path}/attempts?{refresh}"));
+    }
+    controls.filters = Some(filters(&service, &page, &endpoint, &query));
+    let mut send_again = None;
+    if may_resend(&page, &endpoint) && (reach.oldest_ms.is_some() || query.has_filter()) {
+        // Only the confirmation counts the events, because that can take seconds.
+        let button =
+            |selection| SendAgain::named(&page, path, &page.context.path, selection, texts.replay.title.to_owned());
+        send_again = query.to_selection().map(button);
+    }
     Ok(show(&Attempts {
         texts,
-        views: Views::new(texts, path, &endpoint, totals, query.view()),
-        has_events: reach.oldest_ms.is_some(),
-        event_types: event_names::options(texts, &service.event_types),
-        reasons: reasons(texts, endpoint.config.timeout_under(&service.policy)),
+        controls,
         kept,
         complete_since: reach.complete_since_ms.map(Timestamp),
         cut_at: cut_ms.map(Timestamp),
@@ -207,15 +209,13 @@ async fn list(
         older,
         continuation,
         progress: ReplayProgress::find(&service, &page, &at).await?,
-        periods: Periods::new(&page, service.now_ms()),
-        may_resend: may_resend(&page, &endpoint),
         send_again,
         newest: query.to_url_query("", ""),
         count_new,
-        refresh: query.to_url_query("live", "1"),
+        refresh,
         count,
         headings,
-        is_first_page: list.is_first() && query.before.is_none(),
+        is_first_page,
         events: list.rows,
         links,
         panel: Panel::new(texts, path, &params),
@@ -236,7 +236,7 @@ async fn count_new(
     let after = params.get("after").and_then(|after| after.parse().ok()).unwrap_or(0);
     let config = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
     let newest = service.attempts(&at.workspace, &at.endpoint, &query.filter(&config), None, NEW_MAX + 1).await?;
-    let count = newest.iter().filter(|attempt| attempt.number > after).count();
+    let count = newest.iter().filter(|attempt| attempt.number > after && query.admits(attempt)).count();
     let text = (page.texts.log.new_attempts)(count.min(NEW_MAX), count > NEW_MAX);
     let path = format!(
         "{}{}/attempts?{}",
@@ -247,10 +247,48 @@ async fn count_new(
     Ok(show(&NewAttempts { path, text: (count > 0).then_some(text) }))
 }
 
+fn filters(service: &Service, page: &Page, endpoint: &Endpoint, query: &LogQuery) -> Filters {
+    let texts = page.texts;
+    let reasons = reasons(texts, endpoint.config.timeout_under(&service.policy));
+    let status = Field::typed("status", texts.log.http_status, &query.status);
+    let mut fields = vec![
+        Field::event_type(service, texts, &query.event_type),
+        Field::choice("reason", texts.terms.reason, &query.reason, texts.terms.any, reasons),
+        Field::typed("event_id", texts.log.event_id, &query.event_id),
+        Field::typed("contact_id", texts.log.contact_id, &query.contact_id),
+        Field { format: Some(("[1-5](xx|XX|[0-9][0-9])", "5xx")), ..status },
+        order(texts, query.sort),
+    ];
+    if !query.batch.is_empty() {
+        fields.push(Field::typed("batch", texts.batches.id, &query.batch));
+    }
+    Filters {
+        period: query.period.clone(),
+        since_label: texts.log.since,
+        until_label: texts.log.until,
+        recent: Periods::new(page, service.now_ms()),
+        fields,
+    }
+}
+
+/// The order as a field. A phone has no headings that change it.
+fn order(texts: &Texts, current: Sort<Column>) -> Field {
+    let labels = &texts.event_list;
+    let option = |by, is_descending, label: &str| (Sort { by, is_descending }.to_param(), label.to_owned());
+    let others = vec![
+        option(Column::Time, false, labels.oldest_first),
+        option(Column::Duration, true, labels.slowest_first),
+        option(Column::Duration, false, labels.fastest_first),
+    ];
+    Field::choice("sort", labels.order, &current.to_param(), labels.newest_first, others)
+}
+
 /// The reasons to filter by. Those with a response are found by its status.
-fn reasons(texts: &Texts, timeout: Duration) -> Vec<(&'static str, String)> {
+fn reasons(texts: &Texts, timeout: Duration) -> Vec<(String, String)> {
     let reasons = FailureReason::ALL.into_iter().filter(|reason| *reason != FailureReason::Status);
     reasons
-        .map(|reason| (reason.as_str(), result::failure(texts, FailureCause { reason, status: None }, timeout)))
+        .map(|reason| {
+            (reason.as_str().to_owned(), result::failure(texts, FailureCause { reason, status: None }, timeout))
+        })
         .collect()
 }

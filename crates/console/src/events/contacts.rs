@@ -9,8 +9,9 @@ use std::time::Duration;
 use futures_util::{StreamExt, TryStreamExt, future, stream};
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::ids::{ContactHash, EventId};
+use recadero_core::ids::{ContactHash, EventId, WorkspaceId};
 use recadero_core::parsing::text::one_line;
+use recadero_core::store::event_log;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Endpoint;
@@ -64,6 +65,39 @@ pub async fn of_events(
 ) -> Result<HashMap<EventId, String>, Problem> {
     let events = if page.may_read_payloads() { locate(service, at, events).await? } else { Vec::new() };
     Ok(events.into_iter().filter_map(|found| Some((found.event.id.clone(), name(&found.event)?))).collect())
+}
+
+/// The name of the contact of each event that a search has found. A payload that cannot be read only leaves a name out.
+pub async fn of_found(
+    service: &Service,
+    page: &Page,
+    workspace: &WorkspaceId,
+    events: &[event_log::LoggedEvent],
+) -> Vec<Option<String>> {
+    let deadline = service.clock.monotonic() + LOOKUP_TIME_MAX;
+    let mut lookups = Vec::new();
+    for event_log::LoggedEvent { event, deliveries, .. } in events {
+        lookups.push(async move {
+            if !page.may_read_payloads() {
+                return None;
+            }
+            if !event.body.is_empty() {
+                return name(event);
+            }
+            // The store may have a payload that the archive lacks.
+            for delivery in deliveries {
+                if service.clock.monotonic() >= deadline {
+                    break;
+                }
+                let history = service.history(workspace);
+                if let Some(found) = history.locate_at(&delivery.endpoint, &event.id, delivery.seq).await.ok()? {
+                    return name(&found.event);
+                }
+            }
+            None
+        });
+    }
+    stream::iter(lookups).buffered(CONCURRENT_READS).collect().await
 }
 
 /// Completes rows of the log from the stored events: the contact, and the state of an event whose latest attempt has failed.

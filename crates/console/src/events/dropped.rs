@@ -24,6 +24,7 @@ use recadero_history::count_among;
 
 use super::attempt_summary::path_segment;
 use super::contacts;
+use super::controls::Controls;
 use super::replay_progress::ReplayProgress;
 use super::send_again::{SendAgain, may_resend};
 use super::views::{View, Views};
@@ -37,14 +38,13 @@ use crate::webhooks::missing::LostNote;
 use crate::webhooks::questions::overview_path;
 use crate::widgets::list_page::{ListPage, PageLinks};
 use crate::widgets::panel::Panel;
-use crate::widgets::periods::Periods;
 use crate::widgets::timestamp::{Timestamp, duration};
-use crate::widgets::{event_names, list_page, time_field};
+use crate::widgets::{event_names, list_page};
 
 mod filters;
 
+use filters::Filters;
 pub use filters::reason_name;
-use filters::{Filters, reasons};
 
 /// Events per page.
 const PAGE_ROWS: usize = 50;
@@ -55,15 +55,13 @@ struct DroppedEvents {
     page: Page,
     texts: &'static Texts,
     tab: EndpointTab,
-    views: Views,
+    controls: Controls,
     /// When the oldest event is deleted.
     expires: Option<Timestamp>,
     /// The note about lost events, which this list lacks.
     lost: Option<String>,
     empty_hint: String,
     filters: Filters,
-    /// Reasons to filter by, with their names.
-    reasons: Vec<(DropReason, Text)>,
     /// How many events match the filters.
     count: String,
     rows: Vec<Row>,
@@ -74,9 +72,6 @@ struct DroppedEvents {
     /// The text and the query of a link to the discarded events, which that button leaves out.
     discarded: Option<(String, String)>,
     progress: ReplayProgress,
-    periods: Periods,
-    /// Event types to filter by, with their names.
-    event_types: Vec<(String, String)>,
     /// Whether events can be resent.
     may_resend: bool,
     /// `None` for a user who may only read.
@@ -108,6 +103,9 @@ async fn list(
     State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
+    if let Some(search) = Controls::redirect_to_search(&page, &at.workspace, &params) {
+        return Ok(search);
+    }
     let (seek, filters): (Seek<u64>, _) = (list_page::seek(&params, |text| text.parse().ok())?, Filters::of(&params)?);
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
@@ -122,7 +120,7 @@ async fn list(
         history.stored_copies(&at.endpoint).err_into::<Problem>(),
         service.find_replay(&at.workspace, &at.endpoint),
         service.lost(&at.workspace, &endpoint),
-        Views::find(&service, texts, (&at, &tab.path), &endpoint, View::Dropped),
+        Views::find(&service, texts, (&at, &tab.path, &params), &endpoint, View::Dropped),
     )
     .await?;
     let lost = lost.filter(|lost| lost.events_left(replay.as_ref()) > 0);
@@ -160,15 +158,17 @@ async fn list(
     if advice.is_under_repair() && step.is_some_and(NextStep::is_repair) {
         problem = Diagnosis::of(&service, &page, &tab.path, &endpoint, &advice).map(|diagnosis| diagnosis.summary);
     }
+    let mut controls = Controls::new(&service, &page, &at.workspace, format!("{}/dropped", tab.path)).await?;
+    controls.views = Some(views);
+    controls.filters = Some(filters.to_controls(&service, &page));
     let list = DroppedEvents {
-        views,
+        controls,
         panel: Panel::new(texts, &tab.path, &params),
         has_contacts: !names.is_empty(),
         tab,
         expires: endpoint.dropped.expires_ms.map(Timestamp),
         lost: lost.map(|lost| LostNote::count(&page, &lost)),
         empty_hint: (texts.dropped.empty_hint)(&retention),
-        reasons: reasons(texts),
         count,
         rows: list.rows.into_iter().filter_map(|event| row(&service, texts, event, &names)).collect(),
         links,
@@ -176,8 +176,6 @@ async fn list(
         send_again: send_again.map(|button| button.following(&advice)),
         discarded,
         progress,
-        periods: Periods::new(&page, service.now_ms()),
-        event_types: event_names::options(texts, &service.event_types),
         may_resend,
         step: if page.may_write() { step } else { None },
         problem,

@@ -50,10 +50,9 @@ impl LoggedEvent {
     }
 }
 
-/// How many events and failed attempts the log has, whatever the filter.
+/// How many delivered events and failed attempts the log has, whatever the filter.
 #[derive(Clone, Copy)]
 pub struct Totals {
-    pub all: u64,
     pub delivered: u64,
     pub failed_attempts: u64,
     /// The time before which the log lacks attempts, if it lacks any.
@@ -168,16 +167,20 @@ impl EventLog {
             event.matching = event.matching.or_else(|| matches(filter, &attempt).then_some(attempt.number));
             event.attempts.push(attempt);
         }
-        let count = |outcome| {
-            let filter = Filter { outcome, ..Filter::default() };
-            events.iter().filter(|event| event.attempts.iter().any(|attempt| matches(&filter, attempt))).count() as u64
-        };
+        let delivered = Filter { outcome: Some("delivered"), ..Filter::default() };
+        let is_delivered = |event: &&Event| event.attempts.iter().any(|attempt| matches(&delivered, attempt));
+        let delivered = events.iter().filter(is_delivered).count() as u64;
         let failed = Filter { outcome: Some("failed"), ..Filter::default() };
         let attempts = events.iter().flat_map(|event| &event.attempts);
         let failed_attempts = attempts.filter(|attempt| matches(&failed, attempt)).count() as u64;
-        let totals = Totals { all: count(None), delivered: count(Some("delivered")), failed_attempts, since_ms };
+        let totals = Totals { delivered, failed_attempts, since_ms };
         events.retain(|event| event.matching.is_some());
         Self { events, newest, totals, older, is_selection: false, is_incomplete: log.missing.is_interrupted() }
+    }
+
+    /// Keeps only the events whose latest attempt is wanted.
+    pub fn retain(&mut self, is_wanted: impl Fn(&Attempt) -> bool) {
+        self.events.retain(|event| is_wanted(&event.attempts[0]));
     }
 
     /// How many events match the filter.

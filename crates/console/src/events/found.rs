@@ -15,6 +15,7 @@ use recadero_core::parsing::search_term::TERM_CHARS_MAX;
 use recadero_core::store::event_log::{Delivery, LoggedEvent};
 use recadero_history::{Cause, Events, Limit, Missing};
 
+use super::contacts;
 use super::event::event_state::badge;
 use super::workspace_event;
 use crate::layout::page::Page;
@@ -69,6 +70,7 @@ struct Row {
     id: EventId,
     path: String,
     name: String,
+    contact: Option<String>,
     at: Timestamp,
     /// The class and the label of each state, and the webhooks at which the event is in it.
     states: Vec<(&'static str, Text, String)>,
@@ -88,8 +90,10 @@ impl FoundEvents {
         let texts = page.texts;
         let own = &texts.workspace_events;
         let session = page.context.session.as_ref().ok_or_else(crate::page_not_found)?;
-        let (mut found, payloads) =
-            service.search_events(workspace, Proof::Session(session), &query.to_search(PAGE_ROWS)).await?;
+        let mut search = query.to_search(PAGE_ROWS);
+        // The names of the contacts are in the payloads.
+        search.query.with_payloads = page.may_read_payloads();
+        let (mut found, payloads) = service.search_events(workspace, Proof::Session(session), &search).await?;
         let href =
             |query: SearchQuery| format!("{}/workspaces/{workspace}/events?{}", page.base(), query.to_url_query());
 
@@ -235,7 +239,8 @@ async fn rows(
         Some(endpoint) => WebhookName::of(&endpoint.config).text(),
         None => texts.workspace_events.deleted_webhook.to_owned(),
     };
-    let row = |LoggedEvent { event, deliveries, has_more_deliveries, is_incomplete }| {
+    let names = contacts::of_found(service, page, workspace, &events).await;
+    let row = |(LoggedEvent { event, deliveries, has_more_deliveries, is_incomplete }, contact)| {
         let mut groups: Vec<((&str, Text), Vec<&EndpointId>)> = Vec::new();
         for Delivery { endpoint, state, .. } in &deliveries {
             let badge = badge(texts, state.map(|(state, _)| state));
@@ -255,11 +260,12 @@ async fn rows(
             states: states.collect(),
             path: format!("{}{}", page.base(), workspace_event::path(workspace, &event.id)),
             name: event_names::name(texts, &service.event_types, &event.event_type),
+            contact,
             at: Timestamp(event.at_ms),
             has_more_deliveries,
             is_incomplete,
             id: event.id,
         }
     };
-    Ok(events.into_iter().map(row).collect())
+    Ok(events.into_iter().zip(names).map(row).collect())
 }

@@ -16,6 +16,7 @@ use recadero_core::store::records::Endpoint;
 
 use super::attempt_summary::path_segment;
 use super::contacts;
+use super::controls::Controls;
 use super::retries::{Retries, retries};
 use super::views::{View, Views};
 use crate::layout::page::{Page, show};
@@ -37,7 +38,7 @@ struct Queue {
     page: Page,
     texts: &'static Texts,
     tab: EndpointTab,
-    views: Views,
+    controls: Controls,
     /// Why no events are sent.
     held: Option<Text>,
     retries: Retries,
@@ -69,6 +70,9 @@ async fn queue(
     State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
+    if let Some(search) = Controls::redirect_to_search(&page, &at.workspace, &params) {
+        return Ok(search);
+    }
     let texts = page.texts;
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
@@ -94,9 +98,11 @@ async fn queue(
         event_id: event.id,
         since: Timestamp(event.at_ms),
     };
+    let mut controls = Controls::new(&service, &page, &at.workspace, format!("{}/queue", tab.path)).await?;
+    controls.views = Some(Views::find(&service, texts, (&at, &tab.path, &params), &endpoint, View::Waiting).await?);
     Ok(show(&Queue {
         texts,
-        views: Views::find(&service, texts, (&at, &tab.path), &endpoint, View::Waiting).await?,
+        controls,
         panel: Panel::new(texts, &tab.path, &params),
         has_contacts: !names.is_empty(),
         tab,

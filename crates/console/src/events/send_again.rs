@@ -46,10 +46,6 @@ pub struct SendAgain {
     label: String,
     /// The page to return to, with its filters.
     origin: String,
-    /// What the button does, if its label does not say.
-    hint: Option<Text>,
-    /// Whether the owner can add the events that were skipped or discarded.
-    offers_discarded: bool,
     is_recommended: bool,
 }
 
@@ -65,8 +61,6 @@ impl SendAgain {
             selection,
             label,
             origin: origin.to_owned(),
-            hint: None,
-            offers_discarded: false,
             is_recommended: false,
         }
     }
@@ -76,11 +70,24 @@ impl SendAgain {
         Self { is_recommended: advice.next_step() == Some(NextStep::Resend), ..self }
     }
 
-    /// The button above the log. Only the confirmation counts its events, because that can take seconds.
-    pub fn of_log(service: &Service, page: &Page, path: &str, selection: Selection, hint: Text) -> Self {
-        let offers_discarded = service.can_exclude_discarded() && selection.dropped != Some(false);
-        let label = page.texts.replay.title.to_owned();
-        Self { hint: Some(hint), offers_discarded, ..Self::named(page, path, &page.context.path, selection, label) }
+    /// The button of a confirmation that adds the events which were skipped or discarded, or leaves them out again. It leads
+    /// to another confirmation, because the count changes. The dropped list has a filter for them instead.
+    fn switching_discarded(
+        service: &Service,
+        page: &Page,
+        at: &EndpointPath,
+        form: &FormData,
+    ) -> Result<Option<Self>, Problem> {
+        let mut selection = Selection::of(form)?;
+        let is_open = selection.dropped != Some(false) && selection.reason.is_none() && !selection.is_only_recent;
+        if !is_open || !service.can_exclude_discarded() {
+            return Ok(None);
+        }
+        let texts = &page.texts.replay;
+        let label = if selection.excludes_discarded { texts.include_discarded } else { texts.exclude_discarded };
+        selection.excludes_discarded = !selection.excludes_discarded;
+        let path = format!("{}{}", page.base(), endpoint_path(at));
+        Ok(Some(Self::named(page, &path, form.get("list"), selection, label.to_owned())))
     }
 }
 
@@ -98,6 +105,7 @@ struct NothingToSend {
     sentences: Vec<String>,
     /// The page with the button, below the console's path.
     back: String,
+    alternative: Option<SendAgain>,
 }
 
 pub fn routes() -> Router<Arc<Service>> {
@@ -123,7 +131,8 @@ async fn show_question(
     selection.excludes_discarded = plan.filter.exclude_discarded;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
-    Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list")))
+    let alternative = SendAgain::switching_discarded(&service, &page, &at, &form)?;
+    Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list"), alternative))
 }
 
 /// Finds the events that a form selects.
@@ -186,6 +195,7 @@ fn ask(
     selection: &Selection,
     plan: &ReplayPlan,
     origin: &str,
+    alternative: Option<SendAgain>,
 ) -> Response {
     let texts = page.texts;
     let (list, list_name) = list_of(texts, at, &plan.filter);
@@ -215,7 +225,8 @@ fn ask(
         }
         sentences.extend(warning);
         breadcrumbs.push(Breadcrumb::current(texts.replay.title));
-        return show_as(StatusCode::UNPROCESSABLE_ENTITY, &NothingToSend { page, breadcrumbs, texts, sentences, back });
+        let nothing = NothingToSend { page, breadcrumbs, texts, sentences, back, alternative };
+        return show_as(StatusCode::UNPROCESSABLE_ENTITY, &nothing);
     }
     sentences.push(texts.replay.order.to_owned());
     sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
@@ -241,6 +252,7 @@ fn ask(
         is_discouraged: needs_repair,
         period: plan.filter.until_ms.map(|until_ms| (Timestamp(since_ms), Timestamp(until_ms))),
         effects: sentences,
+        alternative,
         fields,
         button: texts.actions.resend.to_owned(),
         action: format!("{}/replay", endpoint_path(at)),

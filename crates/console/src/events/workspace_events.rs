@@ -11,11 +11,11 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
 
+use super::controls::{Controls, Field, Filters, Period};
 use super::found::{FoundEvents, SearchQuery};
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
 use crate::widgets::periods::Periods;
-use crate::widgets::{event_names, time_field};
 
 #[derive(Template)]
 #[template(path = "console/events/workspace_events.html")]
@@ -23,11 +23,7 @@ struct WorkspaceEvents {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
-    path: String,
-    query: SearchQuery,
-    periods: Periods,
-    /// Event types to filter by, with their names.
-    event_types: Vec<(String, String)>,
+    controls: Controls,
     /// `None` if the period is empty.
     found: Option<FoundEvents>,
 }
@@ -53,13 +49,21 @@ async fn list(
     {
         return Ok(page.context.redirect_back(path));
     }
+    let texts = page.texts;
+    let path = format!("{}/workspaces/{workspace}/events", page.base());
+    let mut controls = Controls::new(&service, &page, &workspace, path).await?;
+    controls.filters = Some(Filters {
+        period: Period::of(&params)?,
+        since_label: texts.replay.since,
+        until_label: texts.replay.until,
+        recent: Periods::new(&page, service.now_ms()),
+        fields: vec![Field::event_type(&service, texts, &query.event_type)],
+    });
+    controls.text = query.text;
     Ok(show(&WorkspaceEvents {
-        breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(page.texts.terms.events)]),
-        texts: page.texts,
-        path: format!("{}/workspaces/{workspace}/events", page.base()),
-        query,
-        periods: Periods::new(&page, service.now_ms()),
-        event_types: event_names::options(page.texts, &service.event_types),
+        breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(texts.terms.events)]),
+        texts,
+        controls,
         found,
         page,
     }))

@@ -208,15 +208,12 @@ impl Page {
     /// The navigation of the workspace. `current` is the path of this page below the workspace's.
     pub fn workspace_tabs<'a>(&'a self, current: &'a str) -> WorkspaceTabs<'a> {
         let texts = self.texts;
-        let mut tabs = vec![
-            ("", texts.terms.webhooks),
-            ("/events", texts.terms.events),
-            ("/event-types", texts.event_types.title),
-            ("/notices", texts.notices.title),
-            ("/audit", texts.audit.title),
-        ];
-        tabs.extend(self.may_write().then_some(("/erase", texts.erasure.title)));
-        WorkspaceTabs { page: self, tabs, current }
+        let tabs = [("", texts.terms.webhooks), ("/events", texts.terms.events), ("/notices", texts.notices.title)];
+        let mut rare = vec![("/event-types", texts.event_types.title), ("/audit", texts.audit.title)];
+        if self.may_write() {
+            rare.push(("/erase", texts.erasure.title));
+        }
+        WorkspaceTabs { page: self, tabs, rare, current }
     }
 
     pub fn show_breadcrumbs<'a>(&'a self, breadcrumbs: &'a [Breadcrumb]) -> Breadcrumbs<'a> {
@@ -293,7 +290,9 @@ pub struct Breadcrumbs<'a> {
 #[template(path = "console/layout/workspace_tabs.html")]
 pub struct WorkspaceTabs<'a> {
     page: &'a Page,
-    tabs: Vec<(&'a str, Text)>,
+    tabs: [(&'a str, Text); 3],
+    /// These are in a menu, so that the navigation is one line on a phone.
+    rare: Vec<(&'a str, Text)>,
     current: &'a str,
 }
 

@@ -7,6 +7,7 @@ use askama::Template;
 use axum::response::Response;
 use recadero_api::audit;
 
+use crate::events::send_again::SendAgain;
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::figures::Figures;
@@ -43,6 +44,8 @@ pub struct Question {
     /// What the choices are about.
     pub legend: Text,
     pub choices: Vec<Choice>,
+    /// A button that asks again, about other events.
+    pub alternative: Option<SendAgain>,
     /// Hidden fields of the form.
     pub fields: Vec<(&'static str, String)>,
     /// The button that does it.

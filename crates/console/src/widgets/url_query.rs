@@ -5,3 +5,9 @@ pub fn url_query<V: AsRef<str>>(pairs: impl IntoIterator<Item = (&'static str, V
     let pairs = pairs.into_iter().filter(|(_, value)| !value.as_ref().is_empty());
     url::form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
 }
+
+/// A path with these parameters, and without a question mark if all are empty.
+pub fn with_query<V: AsRef<str>>(path: &str, pairs: impl IntoIterator<Item = (&'static str, V)>) -> String {
+    let query = url_query(pairs);
+    if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") }
+}

@@ -8,6 +8,19 @@ texts! {
         delivered { en: "Delivered", es: "Entregados" }
         waiting { en: "Waiting", es: "En espera" }
         dropped { en: "Dropped", es: "Descartados" }
+        /// The menu with the following states.
+        other_views { en: "Other", es: "Otros" }
+        tests { en: "Tests", es: "Pruebas" }
+        skipped { en: "Skipped automatically", es: "Omitidos automáticamente" }
+        discarded { en: "Skipped or discarded by hand", es: "Omitidos o descartados a mano" }
+        period { en: "Period", es: "Periodo" }
+        /// Followed by a filter and its value.
+        remove_filter { en: "Remove the filter", es: "Quitar el filtro" }
+        order { en: "Order", es: "Orden" }
+        newest_first { en: "Newest first", es: "Más recientes primero" }
+        oldest_first { en: "Oldest first", es: "Más antiguos primero" }
+        slowest_first { en: "Slowest first", es: "Más lentos primero" }
+        fastest_first { en: "Fastest first", es: "Más rápidos primero" }
         contact { en: "Contact", es: "Contacto" }
         waiting_since { en: "Waiting since", es: "En espera desde" }
         /// Marks a test event.

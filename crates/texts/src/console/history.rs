@@ -163,8 +163,8 @@ texts! {
         }
         /// Followed by a time.
         counted_since {
-            en: "These counts may lack events that were sent before",
-            es: "En estas cifras pueden faltar los eventos enviados antes del",
+            en: "The counts at the top may lack events that were sent before",
+            es: "En las cifras de arriba pueden faltar los eventos enviados antes del",
         }
         /// How many earlier attempts an event has.
         earlier(count: usize) {
@@ -384,22 +384,6 @@ texts! {
         counted(events: u64) { en: format!("Resend {}", En.events(events)), es: format!("Reenviar {}", Es.events(events)) }
         lost { en: "Resend lost events", es: "Reenviar los eventos perdidos" }
         lost_and_dropped { en: "Resend lost and dropped events", es: "Reenviar los eventos perdidos y descartados" }
-        /// What the button does with the filters of a list. The hint follows.
-        all {
-            en: "Resend every event, or filter the list to choose some.",
-            es: "Reenvía todos los eventos, o filtra la lista para elegir algunos.",
-        }
-        these { en: "Resend the events that match the filters.", es: "Reenvía los eventos que coinciden con los filtros." }
-        these_dropped {
-            en: "Resend the dropped events that match the filters.",
-            es: "Reenvía los eventos descartados que coinciden con los filtros.",
-        }
-        this_day { en: "Resend this day.", es: "Reenvía los eventos de este día." }
-        hint { en: "You see how many there are before anything is sent.", es: "Verás cuántos son antes de que se envíe nada." }
-        other_filters {
-            en: "Events cannot be resent together with these filters. Open an event to resend it.",
-            es: "Con estos filtros no se pueden reenviar varios eventos a la vez. Abre un evento para reenviarlo.",
-        }
         dropped { en: "Dropped events", es: "Eventos descartados" }
         delivered { en: "Delivered events", es: "Eventos entregados" }
         dropped_and_delivered { en: "Delivered and dropped events", es: "Eventos entregados y descartados" }
@@ -426,6 +410,10 @@ texts! {
         include_discarded {
             en: "Include events that were skipped or discarded by hand",
             es: "Incluir los eventos omitidos o descartados a mano",
+        }
+        exclude_discarded {
+            en: "Leave out events that were skipped or discarded by hand",
+            es: "Excluir los eventos omitidos o descartados a mano",
         }
         resent_left_out {
             en: "Dropped and lost events that you have already resent are not offered again.",

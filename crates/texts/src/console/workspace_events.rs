@@ -4,10 +4,9 @@ use crate::Locale::{En, Es};
 
 texts! {
     WorkspaceEvents {
-        field {
-            en: "Event ID or contact ID, or text in the body",
-            es: "ID de evento o de contacto, o texto del cuerpo",
-        }
+        /// What the search field takes, if the bodies can be searched and if not.
+        field { en: "Name, phone, text or ID", es: "Nombre, teléfono, texto o ID" }
+        field_for_ids { en: "Event ID or contact ID", es: "ID de evento o de contacto" }
         /// In place of the list, if the installation has no archive.
         search_only {
             en: "Enter an ID to see what became of an event at each webhook.",

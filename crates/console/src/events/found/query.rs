@@ -7,8 +7,8 @@ use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::clock::rfc3339;
 use recadero_core::store::event_log::{EventQuery, LogCursor};
 
+use crate::events::controls::Period;
 use crate::layout::problem;
-use crate::widgets::time_field;
 use crate::widgets::url_query::url_query;
 
 /// The values of the form, and the position. An empty value matches all events.
@@ -30,7 +30,7 @@ pub struct SearchQuery {
 impl SearchQuery {
     pub fn of(service: &Service, params: &Params) -> Result<Self, Problem> {
         let text = |name| params.get(name).unwrap_or_default();
-        let time = |name| time_field::parse(name, text(name), text("offset"));
+        let period = Period::of(params)?;
         let invalid = || problem::new(Code::InvalidQuery, ProblemReason::InvalidAddress);
         // A pattern or a list would match no event, so it is refused as an unknown type.
         if text("event_type").contains(['*', ',']) {
@@ -39,8 +39,8 @@ impl SearchQuery {
         Ok(Self {
             text: text("query").to_owned(),
             event_type: params.event_type(&service.event_types).unwrap_or_default().to_owned(),
-            since_ms: time("since")?,
-            until_ms: time("until")?,
+            since_ms: period.start_ms(),
+            until_ms: period.end_ms(),
             is_in_bodies: text("in") == "bodies",
             cursor: params.get("cursor").map(|cursor| LogCursor::parse(cursor).ok_or_else(invalid)).transpose()?,
             found: text("found").parse().ok(),

@@ -52,6 +52,7 @@ impl Selection {
             contact_id: form.get("contact_id").to_owned(),
             since_ms: time("since")?,
             until_ms: time("until")?.map(|last_ms| last_ms + SECOND_MS),
+            // `include_discarded` is a checkbox on the lists of earlier releases.
             excludes_discarded: !form.get("exclude_discarded").is_empty() && form.get("include_discarded").is_empty(),
             is_only_recent: !form.get("only_recent").is_empty(),
         })

@@ -69,6 +69,11 @@ document.addEventListener('formdata', ({ target, formData }) => {
   formData.set('end_offset', offsetAt('24:00'));
 }, true);
 
+// A list goes by a day or by two times. Entering one empties the other, because they would rarely overlap.
+document.addEventListener('input', ({ target }) => {
+  for (const field of target.closest('#period-menu')?.querySelectorAll('input') ?? []) if (field.type !== target.type) field.value = '';
+});
+
 document.addEventListener('submit', (event) => {
   // Some forms wait for a receiver. A second click would send them twice.
   if (event.submitter?.ariaBusy) event.preventDefault();
