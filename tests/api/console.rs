@@ -2,6 +2,7 @@
 
 mod console_url;
 mod embedding;
+mod kept_input;
 mod platform_sign_in;
 mod sessions;
 

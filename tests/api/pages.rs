@@ -158,7 +158,7 @@ async fn an_edit_of_an_outdated_version_is_refused(kind: StoreKind) {
     assert_eq!((&shown["url"], &shown["events"][0]), (&"https://new.example/".into(), &"message.sent".into()));
 
     let stale = browser.send(&form, &edit, &fields("https://stale.example/")).await;
-    assert!(stale.status == 412 && stale.text.contains("Someone else changed this webhook."), "{stale:?}");
+    assert!(stale.status == 412 && stale.text.contains("someone else changed this webhook"), "{stale:?}");
     assert_eq!(service.get(&endpoint).await.body["url"], "https://new.example/");
 }
 
@@ -222,7 +222,8 @@ async fn a_test_event_can_be_sent_edited_and_sent_again(kind: StoreKind) {
     let console_path = endpoint.replace("/v1", "/console");
     let mut browser = Browser::of(&service, "acme", false).await;
     let page = browser.get(&console_path).await;
-    let sent = browser.send(&page, &format!("{console_path}/test"), &[("event_type", "comment.created")]).await;
+    let sent =
+        browser.send_and_follow(&page, &format!("{console_path}/test"), &[("event_type", "comment.created")]).await;
     assert!(sent.text.contains("Test event delivered in 12 ms.") && sent.text.contains("thanks"), "{sent:?}");
     let id = between(&sent.text, "name=\"event_id\" value=\"", "\"").to_owned();
     let edited = format!("{{\n\"event_id\": \"{id}\", \"text\": 1.0}}");

@@ -43,15 +43,35 @@ module.exports = (shared) => describe("general", { concurrency: false }, () => {
         await page.getByLabel("Description").fill("Warehouse in Guadalajara");
         await user.checkPage("general-add-webhook");
         await page.getByRole("button", { name: "Save" }).click();
-        await page.getByRole("link", { name: "Send a test" }).click();
+        await page.getByRole("button", { name: "Send a test" }).click();
+        await page.locator("#result").waitFor();
+        const first = page.url();
         await page.getByLabel("Event type").fill("order.paid");
         await page.getByRole("button", { name: "Send" }).click();
-        await page.locator("#result").waitFor();
+        await page.waitForURL((url) => url.href !== first);
         await user.checkPage("general-test");
-        assert.equal(JSON.parse(receiver.requests[0].body).event_type, "order.paid");
+        assert.deepEqual(receiver.requests.map(({ body }) => JSON.parse(body).event_type), ["webhook.test", "order.paid"]);
         const [endpoint] = (await service.api("GET", "/v1/workspaces/shop/endpoints")).data;
         assert.deepEqual([endpoint.events, endpoint.recover], [["*"], true]);
         endpointPath = `${WORKSPACE}/endpoints/${endpoint.id}`;
+    });
+
+    it("a form stays open when its session ends, and returns after another sign-in", async () => {
+        await user.open(`${WORKSPACE}/endpoints/new`);
+        await user.context.clearCookies();
+        await page.getByLabel("Endpoint URL").fill(`${receiver.url}/typed`);
+        const ended = page.getByRole("alert").getByText("Your session has ended.");
+        await ended.waitFor();
+        await user.checkPage("general-session-ended");
+        const tab = await user.context.newPage();
+        await tab.goto(await service.consoleUrl("shop"));
+        await tab.close();
+        await page.getByLabel("Description").fill("Typed later");
+        await ended.waitFor({ state: "detached" });
+        await page.getByRole("button", { name: "Save" }).click();
+        await page.getByRole("alert").getByText("Not saved yet").waitFor();
+        assert.equal(await page.getByLabel("Endpoint URL").inputValue(), `${receiver.url}/typed`);
+        assert.equal((await service.api("GET", "/v1/workspaces/shop/endpoints")).data.length, 1);
     });
 
     it("the navigation leads to each page of the workspace, and marks it", async () => {

@@ -186,6 +186,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
     it("users can send a test event", async () => {
         await user.open(endpointPath);
         await page.locator("#head .actions").getByRole("link", { name: "Test" }).click();
+        await page.getByText("Edit the sample event").click();
         const body = page.getByLabel("Body");
         await page.getByLabel("Event type").selectOption({ label: "New Contact" });
         await until("the sample to load", async () => (await body.inputValue()).includes('"contact.created"'));

@@ -22,6 +22,7 @@ use crate::console::platform::{Attention, Demo, Rejected, Search, Workspaces};
 use crate::console::problems::Problems;
 use crate::console::receiver::{Auth, Certificate, Signing};
 use crate::console::remarks;
+use crate::console::returned_form::ReturnedForm;
 use crate::console::setup::{AfterLastAttempt, Exclusions, Help, Setup};
 use crate::console::speed_up::SpeedUp;
 use crate::console::webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
@@ -62,6 +63,7 @@ texts! {
         settings: Settings,
         confirm: Confirm,
         endpoint_form: EndpointForm,
+        returned_form: ReturnedForm,
         secret: Secret,
         queue: Queue,
         delay: Delay,

@@ -18,6 +18,7 @@ pub mod platform;
 pub mod problems;
 pub mod receiver;
 pub mod remarks;
+pub mod returned_form;
 pub mod setup;
 pub mod speed_up;
 pub mod webhook;

@@ -17,6 +17,7 @@ promises! {
     common_conditions_are_fields_of_the_webhook_form,
     the_form_keeps_long_numbers_and_warns_of_unknown_paths,
     a_condition_can_be_tried_before_it_is_saved,
+    a_condition_suggests_recent_values_only_to_those_who_may_read_payloads,
     the_signature_check_explains_invalid_signatures,
 }
 
@@ -174,7 +175,8 @@ async fn a_condition_can_be_tried_before_it_is_saved(kind: StoreKind) {
     let service = Service::start(kind).await;
     let endpoint = service.endpoint().await;
     for (event, channel) in [("e1", "sms"), ("e2", "email")] {
-        service.append_body(&endpoint, event, &json!({"channel": {"source": channel}}).to_string()).await;
+        let body = json!({"channel": {"source": channel}, "contact": {"firstName": "<Ana>"}});
+        service.append_body(&endpoint, event, &body.to_string()).await;
         service.attempt(&endpoint, Outcome::Delivered, AfterFailure::Drop).await;
     }
     let mut browser = Browser::of(&service, "acme", false).await;
@@ -185,10 +187,43 @@ async fn a_condition_can_be_tried_before_it_is_saved(kind: StoreKind) {
     };
     let tried = try_condition(&mut browser, "condition/message.sent/channel", "sms").await;
     assert!(tried.status == 200 && tried.text.contains("1 of the last 2 events would have been sent."), "{tried:?}");
+    let row = |state: &str, channel: &str| format!(">{state}</span> Channel: <code translate=\"no\">{channel}</code>");
+    assert!(tried.text.contains(&row("Sent", "sms")) && tried.text.contains(&row("Not sent", "email")), "{tried:?}");
+    let pattern = r#"{"$or": [{"channel": {"source": ["sms"]}}, {"contact": {"firstName": ["Eva"]}}]}"#;
+    let tried = try_condition(&mut browser, "condition/message.sent/pattern", pattern).await;
+    for shown in ["contact.firstName: <code translate=\"no\">&#60;Ana&#62;</code>", "<bdi>&#60;Ana&#62;</bdi>"] {
+        assert!(tried.text.contains(shown) && !tried.text.contains("channel.source"), "{tried:?}");
+    }
     let all = try_condition(&mut browser, "condition/message.sent/channel", "").await;
     assert!(all.text.contains("2 of the last 2 events would have been sent."), "{all:?}");
     let wrong = try_condition(&mut browser, "condition/message.sent/pattern", "[").await;
     assert!(wrong.status == 200 && wrong.text.contains("This condition is not valid"), "{wrong:?}");
+}
+
+async fn a_condition_suggests_recent_values_only_to_those_who_may_read_payloads(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let endpoint = service.endpoint().await;
+    // The field would read the last two as other values.
+    for (number, channel) in ["sms", "whatsapp_cloud", "whatsapp_cloud", "SMS", "a,b"].into_iter().enumerate() {
+        let body = json!({"channel": {"source": channel}});
+        service.append_body(&endpoint, &format!("e{number}"), &body.to_string()).await;
+        service.attempt(&endpoint, Outcome::Delivered, AfterFailure::Drop).await;
+    }
+    let hint = |page: &str, field: &str| {
+        let hint = page.split_once(&format!("id=\"condition/{field}-hint\">")).unwrap().1.split("</p>").next().unwrap();
+        hint.replace("<code translate=\"no\">", "").replace("</code>", "")
+    };
+    let token = service.post("/v1/workspaces/acme/tokens", r#"{"scopes": ["endpoints:write"]}"#).await.body;
+    let mut without_payloads = Browser::new(&service);
+    without_payloads.post("/console/sign-in", &[("token", token["token"].as_str().unwrap())]).await;
+    for path in [format!("{WEBHOOKS}/endpoints/new"), format!("{}/edit", endpoint.replace("/v1", "/console"))] {
+        let page = Browser::of(&service, "acme", false).await.get(&path).await.text;
+        assert_eq!(hint(&page, "message.sent/channel"), "In recent events: whatsapp_cloud, sms");
+        assert_eq!(hint(&page, "message.received/channel"), "In the sample: facebook");
+        let page = without_payloads.get(&path).await.text;
+        assert_eq!(hint(&page, "message.sent/channel"), "In the sample: facebook");
+        assert!(!page.contains("whatsapp_cloud") && !page.contains("Try on recent events"), "{page}");
+    }
 }
 
 async fn the_signature_check_explains_invalid_signatures(kind: StoreKind) {

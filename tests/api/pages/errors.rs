@@ -162,7 +162,8 @@ async fn results_of_forms_are_translated_into_spanish(kind: StoreKind) {
     browser.headers = SPANISH.to_owned();
     let page = browser.get(&console_path).await;
     service.pass(Duration::from_secs(150));
-    let tested = browser.send(&page, &format!("{console_path}/test"), &[("event_type", "comment.created")]).await;
+    let tested =
+        browser.send_and_follow(&page, &format!("{console_path}/test"), &[("event_type", "comment.created")]).await;
     assert!(tested.text.contains("Evento de prueba entregado"), "{tested:?}");
     for (path, fields, words) in [
         ("disable", vec![], "Webhook deshabilitado."),

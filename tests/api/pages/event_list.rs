@@ -191,7 +191,8 @@ async fn a_test_event_is_marked_and_is_no_failure_of_the_webhook(kind: StoreKind
     *service.receivers.answer.lock().unwrap() = AttemptResult::Response { status: 404, excerpt: "no\nhook".to_owned() };
     let mut browser = Browser::of(&service, "acme", false).await;
     let form = browser.get(&format!("{path}/test")).await;
-    let result = browser.send(&form, &format!("{path}/test"), &[("event_type", "contact.created")]).await.text;
+    let result =
+        browser.send_and_follow(&form, &format!("{path}/test"), &[("event_type", "contact.created")]).await.text;
     assert!(result.contains("there is nothing at this URL") && result.contains("x-webhook-test: true"), "{result}");
     let list = browser.get(&format!("{path}/attempts")).await.text;
     assert_eq!(in_rows(&list, "class=\"tag\">", "<"), ["Test"]);

@@ -62,16 +62,13 @@ async fn a_sample_can_be_edited_before_it_is_sent(kind: StoreKind) {
         page.text.split("<textarea").nth(1).unwrap().split_once('>').unwrap().1.split("</textarea>").next().unwrap();
     let body = body.replace("&#34;", "\"").replace("&#39;", "'").replace("&#38;", "&");
     assert!(body.contains("\n  \"event_type\": \"comment.created\""), "{body}");
+    let id = page.text.split("name=\"event_id\" value=\"").nth(1).unwrap().split('"').next().unwrap();
     let sent = async |browser: &mut Browser, event_type: &str, body: &str| {
         // A browser ends lines with CR LF.
         let body = body.replace('\n', "\r\n");
-        let fields = [
-            ("event_type", event_type),
-            ("event_id", "test"),
-            ("body_type", "comment.created"),
-            ("body", body.as_str()),
-        ];
-        assert_eq!(browser.send(&page, &test, &fields).await.status, 200);
+        let fields =
+            [("event_type", event_type), ("event_id", id), ("body_type", "comment.created"), ("body", body.as_str())];
+        assert!(browser.send(&page, &test, &fields).await.status < 400);
         let requests = service.receivers.requests.lock().unwrap();
         String::from_utf8(requests.last().unwrap().body.to_vec()).unwrap()
     };
@@ -85,7 +82,8 @@ async fn a_sample_can_be_edited_before_it_is_sent(kind: StoreKind) {
     let other = sent(&mut browser, "contact.created", &body).await;
     assert!(other.contains("\"event_type\":\"contact.created\""), "the sample follows the selected type: {other}");
     for body in [&sample, &edited, &other] {
-        assert!(body.contains("\"test-"), "each test event has a new id: {body}");
+        assert!(body.contains("\"test-") && !body.contains(id), "each test event has a new id: {body}");
+        assert!(body.contains("\"ana@customer.test\""), "nothing but the id is replaced: {body}");
     }
 }
 

@@ -99,15 +99,8 @@ impl Service {
         event_type: &EventType,
         pattern: Option<&Pattern>,
     ) -> Result<Vec<TriedEvent>, Problem> {
-        let routes = self.store.routing(workspace).await?.routes;
-        let others = routes.iter().map(|route| &route.endpoint).filter(|other| Some(*other) != endpoint);
-        let (mut events, mut seen): (Vec<QueuedEvent>, _) = (Vec::new(), BTreeSet::new());
-        for endpoint in endpoint.into_iter().chain(others).take(ENDPOINTS_MAX) {
-            let kept = self.store.kept_payloads(workspace, endpoint, EVENTS_MAX).await?.into_iter();
-            events.extend(kept.filter(|event| event.event_type == *event_type && seen.insert(event.id.clone())));
-        }
-        events.sort_by_key(|event| std::cmp::Reverse(event.at_ms));
-        let tried = events.into_iter().take(EVENTS_MAX).map(|event| TriedEvent {
+        let events = self.recent_events(workspace, endpoint, std::slice::from_ref(event_type)).await?;
+        let tried = events.into_iter().map(|event| TriedEvent {
             matches: pattern.is_none_or(|pattern| matches(pattern, &event.body)),
             received_at: rfc3339(event.at_ms),
             received_ms: event.at_ms,
@@ -115,8 +108,30 @@ impl Service {
         });
         Ok(tried.collect())
     }
+
+    /// The last events of these types whose payloads are kept, newest first. Events of `endpoint` are always among them.
+    #[doc(hidden)]
+    pub async fn recent_events(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: Option<&EndpointId>,
+        types: &[EventType],
+    ) -> Result<Vec<QueuedEvent>, Problem> {
+        let routes = self.store.routing(workspace).await?.routes;
+        let others = routes.iter().map(|route| &route.endpoint).filter(|other| Some(*other) != endpoint);
+        let mut events: Vec<QueuedEvent> = Vec::new();
+        let mut seen = BTreeSet::new();
+        for endpoint in endpoint.into_iter().chain(others).take(ENDPOINTS_MAX) {
+            let kept = self.store.kept_payloads(workspace, endpoint, EVENTS_MAX).await?.into_iter();
+            events.extend(kept.filter(|event| types.contains(&event.event_type) && seen.insert(event.id.clone())));
+        }
+        events.sort_by_key(|event| std::cmp::Reverse(event.at_ms));
+        events.truncate(EVENTS_MAX * types.len());
+        Ok(events)
+    }
 }
 
-fn matches(pattern: &Pattern, body: &[u8]) -> bool {
+/// Whether a body fulfils a condition.
+pub fn matches(pattern: &Pattern, body: &[u8]) -> bool {
     std::str::from_utf8(body).is_ok_and(|body| pattern.matches(&Content::new(body)))
 }

@@ -94,6 +94,19 @@ impl Service {
         event_type: &str,
         edited: Option<EditedSample<'_>>,
     ) -> Result<(QueuedEvent, Attempt), Problem> {
+        self.send_test_event_as(workspace, id, test_id(Uuid::new_v4()), event_type, edited).await
+    }
+
+    /// The same with an id that the caller has chosen.
+    #[doc(hidden)]
+    pub async fn send_test_event_as(
+        &self,
+        workspace: &WorkspaceId,
+        id: &EndpointId,
+        event_id: EventId,
+        event_type: &str,
+        edited: Option<EditedSample<'_>>,
+    ) -> Result<(QueuedEvent, Attempt), Problem> {
         let description = self.event_types.for_test(event_type).ok_or_else(|| {
             let sentence = format!("there is no sample of {event_type:?}; GET /v1/event-types lists all samples");
             Problem::with_field(Code::InvalidEventType, "event_type", sentence)
@@ -108,7 +121,7 @@ impl Service {
         let _permit = self.test_permit(workspace)?;
         let lane = LaneId { workspace: workspace.clone(), endpoint: id.clone(), generation: 0, index: 0 };
         let (endpoints, now) = (self.unprepared_endpoints(), self.clock.unix());
-        let event = sample_event(&description, edited, self.now_ms());
+        let event = sample_event(&description, event_id, edited, self.now_ms());
         let begin_by = self.clock.monotonic() + BEGIN_WITHIN;
         let success = endpoint.config.success_under(&self.policy);
         let row = probe_with(endpoints, success, lane, endpoint, event.clone(), now, begin_by).await;
@@ -166,9 +179,20 @@ fn too_many(exhausted: Exhausted, timeout: Duration) -> Problem {
     }
 }
 
-/// A sample with a new id, so that receivers do not treat it as a duplicate.
-fn sample_event(description: &Description, edited: Option<EditedSample<'_>>, at_ms: u64) -> QueuedEvent {
-    let id = EventId::trusted(format!("test-{}", Uuid::new_v4()));
+/// The id of a test event. Each has another, so that receivers do not treat it as a duplicate.
+#[doc(hidden)]
+pub fn test_id(uuid: Uuid) -> EventId {
+    EventId::trusted(format!("test-{uuid}"))
+}
+
+/// A sample as an event with this id.
+#[doc(hidden)]
+pub fn sample_event(
+    description: &Description,
+    id: EventId,
+    edited: Option<EditedSample<'_>>,
+    at_ms: u64,
+) -> QueuedEvent {
     let event_type = description.event_type.clone();
     let body = match edited {
         Some(edited) if !edited.id.is_empty() => edited.body.replace(edited.id, id.as_str()),

@@ -1,13 +1,14 @@
 //! Forms: their fields, and the checks that protect them against requests of other sites.
-
-use std::convert::Infallible;
+//!
+//! A form can outlive its session, for example if the platform opens the console in a second tab. Such a form must not change
+//! anything, but its input should not be lost. A handler that shows it again takes a [`Submission`].
 
 use axum::body::{Body, to_bytes};
 use axum::extract::FromRequestParts;
 use axum::http::header::{self, HeaderMap};
 use axum::http::request::Parts;
 use recadero_api::request::body::FORM_BYTES_MAX;
-use recadero_api::{Code, Problem, ProblemReason};
+use recadero_api::{Code, Problem, ProblemReason, audit};
 use recadero_core::parsing::input::typed;
 use url::Url;
 
@@ -19,6 +20,14 @@ pub const CSRF: &str = "csrf";
 /// A form's fields in their order. Empty unless the gate has read a form.
 #[derive(Clone, Default)]
 pub struct FormData(Vec<(String, String)>);
+
+/// A form that the console's own origin has sent.
+#[derive(Clone, Default)]
+pub struct Submission {
+    pub form: FormData,
+    /// Whether it lacks this session's CSRF token. The handler must then change nothing and send nothing.
+    pub is_of_other_session: bool,
+}
 
 impl FormData {
     /// Reads a body of `application/x-www-form-urlencoded`.
@@ -57,10 +66,23 @@ impl FormData {
 }
 
 impl<S: Send + Sync> FromRequestParts<S> for FormData {
-    type Rejection = Infallible;
+    type Rejection = Problem;
 
-    async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self, Infallible> {
-        Ok(parts.extensions.get().cloned().unwrap_or_default())
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let Submission { form, is_of_other_session } = Submission::from_request_parts(parts, state).await?;
+        if is_of_other_session { Err(wrong_session()) } else { Ok(form) }
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Submission {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self, Problem> {
+        let submission: Self = parts.extensions.get().cloned().unwrap_or_default();
+        if submission.is_of_other_session {
+            audit::describe_void();
+        }
+        Ok(submission)
     }
 }
 

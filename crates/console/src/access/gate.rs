@@ -11,13 +11,27 @@ use recadero_api::access::auth::{Proof, perform};
 use recadero_api::access::operations::Operation;
 use recadero_api::{Code, Problem, ProblemReason, Service};
 
-use super::form::{CSRF, FormData, require_same_origin, wrong_session};
+use super::form::{CSRF, FormData, Submission, require_same_origin, wrong_session};
 use super::platform_sign_in;
 use crate::layout::problem;
 use crate::layout::request_context::RequestContext;
 use crate::page_not_found;
 
-/// Admits requests that have a session with the necessary access. A form must come from a page of that session.
+/// The forms that reach their handler even if a page of another session has sent them. Each handler takes a [`Submission`].
+/// The origin, the scopes and the workspace are checked as for any form.
+const FORMS_THAT_KEEP_INPUT: [&str; 7] = [
+    // These return with their input.
+    "/console/workspaces/{workspace}/endpoints/new",
+    "/console/workspaces/{workspace}/endpoints/{endpoint}/edit",
+    "/console/workspaces/{workspace}/endpoints/{endpoint}/test",
+    // These only read, so they work as usual.
+    "/console/workspaces/{workspace}/endpoints/check",
+    "/console/workspaces/{workspace}/endpoints/preview",
+    "/console/workspaces/{workspace}/endpoints/match",
+    "/console/workspaces/{workspace}/endpoints/{endpoint}/signatures",
+];
+
+/// Admits requests that have a session with the necessary access. Only a form of that session can change something.
 pub async fn admit(
     State(service): State<Arc<Service>>,
     path: MatchedPath,
@@ -35,7 +49,7 @@ pub async fn admit(
         return page_not_found().into_response();
     };
     if !request.method().is_safe() {
-        request = match read_form(&context, request).await {
+        request = match read_form(&context, path.as_str(), request).await {
             Ok(request) => request,
             Err(problem) => return problem.into_response(),
         };
@@ -43,16 +57,17 @@ pub async fn admit(
     perform(&service, operation, Proof::Session(session), request, next).await.into_response()
 }
 
-async fn read_form(context: &RequestContext, request: Request) -> Result<Request, Problem> {
+async fn read_form(context: &RequestContext, route: &str, request: Request) -> Result<Request, Problem> {
     let session = context.session.as_ref().ok_or_else(not_signed_in)?;
     require_same_origin(request.headers())?;
     let (parts, body) = request.into_parts();
     let form = FormData::read(body).await?;
-    if !session.verify_csrf_token(form.get(CSRF)) {
+    let is_of_other_session = !session.verify_csrf_token(form.get(CSRF));
+    if is_of_other_session && !FORMS_THAT_KEEP_INPUT.contains(&route) {
         return Err(wrong_session());
     }
     let mut request = Request::from_parts(parts, Body::empty());
-    request.extensions_mut().insert(form);
+    request.extensions_mut().insert(Submission { form, is_of_other_session });
     Ok(request)
 }
 
@@ -70,8 +85,12 @@ fn redirect_to_platform(context: &RequestContext, request: &Request) -> Option<R
     Some(Redirect::to(platform_sign_in::url(context, &page)?.as_str()).into_response())
 }
 
-/// Redirects to the sign-in page, which leads back to the requested page.
+/// Redirects to the sign-in page, which leads back to the requested page. A background request gets 401 instead, so that its
+/// page stays open with what the user has typed.
 fn redirect_to_sign_in(context: &RequestContext) -> Response {
+    if context.is_htmx {
+        return not_signed_in().into_response();
+    }
     let next: String = url::form_urlencoded::byte_serialize(context.path.as_bytes()).collect();
     context.redirect(&format!("/sign-in?next={next}"))
 }

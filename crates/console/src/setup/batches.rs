@@ -10,6 +10,7 @@ const MAX_EVENTS: &str = "batch_max_events";
 const MAX_BYTES: &str = "batch_max_bytes";
 
 /// The values of the fields as they were entered.
+#[derive(Clone)]
 pub struct BatchValues {
     pub is_on: bool,
     max_events: String,

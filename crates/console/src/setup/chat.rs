@@ -20,7 +20,7 @@ use recadero_core::settings::pace::Rate;
 use recadero_core::store::records::Config;
 use recadero_texts::Locale;
 
-use crate::access::form::FormData;
+use crate::access::form::{FormData, Submission};
 use crate::layout::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::test_event::sample_type;
@@ -141,7 +141,7 @@ async fn update(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
-    form: FormData,
+    Submission { form, .. }: Submission,
 ) -> Result<Response, Problem> {
     // The form of an existing webhook always has a format, and never a suggestion.
     let chat = ChatValues::from_form(&form, true);

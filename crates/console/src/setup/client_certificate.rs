@@ -40,6 +40,21 @@ impl CertificateValues {
         self.certificate.is_empty() && self.private_key.is_empty() && self.current.is_none()
     }
 
+    pub fn has_private_key(&self) -> bool {
+        !self.private_key.is_empty()
+    }
+
+    /// What the endpoint has once the form is saved: the subject of the current certificate, a new one, or nothing.
+    pub fn summary(&self) -> &str {
+        if self.is_removed {
+            ""
+        } else if self.certificate.is_empty() {
+            self.current.as_deref().unwrap_or_default()
+        } else {
+            &self.certificate
+        }
+    }
+
     /// Returns `None` if the certificate stays as it is, and `Some(None)` if it is removed.
     pub fn to_change(&self) -> Option<Option<CertificateChange>> {
         let key = Some(self.private_key.clone()).filter(|key| !key.is_empty());

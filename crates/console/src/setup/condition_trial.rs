@@ -1,4 +1,4 @@
-//! Tries the condition in a form on recent events, before it is saved.
+//! Tries the condition in a form on recent events, before it is saved. Each event shows the values that decide.
 
 use std::sync::Arc;
 
@@ -7,17 +7,30 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
+use recadero_api::endpoints::matching::matches;
 use recadero_api::request::fields;
 use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
+use recadero_core::ids::EventId;
+use recadero_core::parsing::text::one_line;
+use recadero_core::routing::conditions::Pattern;
+use recadero_core::store::queued_event::QueuedEvent;
+use serde_json::Value;
 
-use super::endpoint_form::conditions::ConditionForm;
-use crate::access::form::FormData;
+use super::endpoint_form::conditions::{ConditionForm, usual_paths, value_at};
+use crate::access::form::Submission;
+use crate::events::contacts;
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::layout::problem::explain;
 use crate::texts::Texts;
 use crate::widgets::event_names;
 use crate::widgets::timestamp::Timestamp;
+
+/// The number of values that are shown of an event.
+const VALUES_MAX: usize = 6;
+
+/// The longest label or value, in characters.
+const VALUE_CHARS_MAX: usize = 60;
 
 /// The response to a press of the button: a page, of which the script only shows the result.
 #[derive(Template)]
@@ -27,8 +40,38 @@ struct Trial {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     result: String,
-    /// Events, and whether they fulfil the condition.
-    events: Vec<(String, Timestamp, bool)>,
+    events: Vec<TriedEvent>,
+}
+
+struct TriedEvent {
+    id: EventId,
+    received: Timestamp,
+    contact: Option<String>,
+    /// What it has at the paths of the type's fields and of the condition, with their labels.
+    values: Vec<(String, String)>,
+    is_match: bool,
+}
+
+impl TriedEvent {
+    fn new(texts: &Texts, event: &QueuedEvent, pattern: Option<&Pattern>) -> Self {
+        let body: Value = serde_json::from_slice(&event.body).unwrap_or_default();
+        let condition: Value = pattern.and_then(|it| serde_json::from_str(it.as_str()).ok()).unwrap_or_default();
+        let usual = usual_paths(texts, event.event_type.as_str()).into_iter();
+        let mut paths: Vec<_> = usual.map(|(path, label)| (path.to_vec(), label.to_owned())).collect();
+        add_paths(&condition, &[], &mut paths);
+        let shown = |(path, label): &(Vec<&str>, String)| {
+            let value = value_at(&body, path)?;
+            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            Some((one_line(label, VALUE_CHARS_MAX), one_line(&text, VALUE_CHARS_MAX)))
+        };
+        Self {
+            id: event.id.clone(),
+            received: Timestamp(event.at_ms),
+            contact: contacts::name(event),
+            values: paths.iter().filter_map(shown).take(VALUES_MAX).collect(),
+            is_match: pattern.is_none_or(|pattern| matches(pattern, &event.body)),
+        }
+    }
 }
 
 pub fn routes() -> Router<Arc<Service>> {
@@ -39,7 +82,7 @@ async fn try_condition(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
-    form: FormData,
+    Submission { form, .. }: Submission,
 ) -> Result<Response, Problem> {
     let event_type = fields::known_event_type(&service.event_types, "try", form.get("try"))?;
     let page = page.in_workspace(&service, &workspace).await?;
@@ -49,8 +92,9 @@ async fn try_condition(
     let (result, events) = match pattern {
         Err(problem) => (explain(texts, &problem).text, Vec::new()),
         Ok(pattern) => {
-            let tried = service.try_condition(&workspace, None, &event_type, pattern.as_ref()).await?;
-            let matched = tried.iter().filter(|event| event.matches).count();
+            let recent = service.recent_events(&workspace, None, std::slice::from_ref(&event_type)).await?;
+            let tried: Vec<_> = recent.iter().map(|event| TriedEvent::new(texts, event, pattern.as_ref())).collect();
+            let matched = tried.iter().filter(|event| event.is_match).count();
             ((texts.conditions.tried)(matched, tried.len()), tried)
         }
     };
@@ -62,7 +106,23 @@ async fn try_condition(
         ))]),
         texts,
         result,
-        events: events.into_iter().map(|it| (it.event_id.to_string(), Timestamp(it.received_ms), it.matches)).collect(),
+        events,
         page,
     }))
+}
+
+/// Adds the paths that a part of a pattern tests, unless they are listed. Their labels are their names joined by dots.
+fn add_paths<'a>(pattern: &'a Value, path: &[&'a str], paths: &mut Vec<(Vec<&'a str>, String)>) {
+    let Some(fields) = pattern.as_object() else {
+        if !path.is_empty() && paths.iter().all(|(listed, _)| listed != path) {
+            paths.push((path.to_vec(), path.join(".")));
+        }
+        return;
+    };
+    for (name, inner) in fields {
+        match inner.as_array() {
+            Some(alternatives) if name == "$or" => alternatives.iter().for_each(|it| add_paths(it, path, paths)),
+            _ => add_paths(inner, &[path, &[name.as_str()]].concat(), paths),
+        }
+    }
 }

@@ -1,4 +1,6 @@
 //! The form that adds or edits a webhook. It validates with the rules of the API, and checks the URL as the user types.
+//!
+//! A form that cannot be saved returns with its input, also if its session was replaced or somebody else has saved the webhook.
 
 use std::fmt;
 use std::sync::Arc;
@@ -20,25 +22,27 @@ use recadero_api::serve::changes::Change;
 use recadero_api::{Code, Errors, Problem, ProblemReason, Service};
 use recadero_core::advice::known_answers::is_unsupported_chat;
 use recadero_core::advice::next_step::NextStep;
-use recadero_core::ids::WorkspaceId;
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::routing::conditions::Conditions;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::subscription::ALL_EVENTS;
 use recadero_core::settings::success::SuccessRule;
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Config, Endpoint};
 use recadero_core::webhook::custom_headers::CUSTOM_HEADERS_MAX;
 use uuid::Uuid;
 
 use self::conditions::ConditionForm;
 use self::errors::FormErrors;
 use self::fields::Fields;
+use self::refusal::Refusal;
+use self::suggestions::Suggestions;
 use super::after_last_attempt::AfterLastAttempt;
 use super::chat::{ChatValues, Preview};
 use super::client_certificate::CertificateFields;
 use super::local_url::{self, LocalUrl};
 use super::new_endpoint;
 use super::receiver_auth::AuthFields;
-use crate::access::form::FormData;
+use crate::access::form::Submission;
 use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show, show_as};
 use crate::layout::problem::{self, explain};
@@ -52,6 +56,9 @@ use crate::widgets::timestamp::duration;
 pub mod conditions;
 mod errors;
 mod fields;
+mod merge;
+mod refusal;
+mod suggestions;
 
 #[derive(Template)]
 #[template(path = "console/setup/endpoint_form.html")]
@@ -96,6 +103,8 @@ struct Form {
     /// Whether endpoints can be enabled automatically.
     can_recover: bool,
     recovers_by_default: bool,
+    suggestions: Suggestions,
+    refusal: Refusal,
     errors: FormErrors,
 }
 
@@ -121,6 +130,7 @@ struct TypeOptions {
     trial: String,
     choice: Choice,
     fields: Fields,
+    suggestions: Suggestions,
     errors: FormErrors,
 }
 
@@ -128,15 +138,31 @@ struct TypeOptions {
 enum FormKey {
     /// The idempotency key of a new endpoint.
     Idempotency(String),
-    /// The version of the endpoint that the form shows.
-    Version(u64),
+    /// The version of the endpoint that the form shows, with the [digests](merge::digests) of its settings.
+    Version { endpoint: EndpointId, version: u64, digests: String },
+}
+
+impl FormKey {
+    fn endpoint(&self) -> Option<&EndpointId> {
+        match self {
+            Self::Idempotency(_) => None,
+            Self::Version { endpoint, .. } => Some(endpoint),
+        }
+    }
+
+    fn digests(&self) -> Option<&str> {
+        match self {
+            Self::Idempotency(_) => None,
+            Self::Version { digests, .. } => Some(digests),
+        }
+    }
 }
 
 impl fmt::Display for FormKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Idempotency(key) => f.write_str(key),
-            Self::Version(version) => write!(f, "{version}"),
+            Self::Version { version, .. } => write!(f, "{version}"),
         }
     }
 }
@@ -162,7 +188,7 @@ async fn show_empty(
     let events = service.event_types.iter().next().map_or_else(|| vec![ALL_EVENTS.to_owned()], |_| Vec::new());
     let recover = service.policy.recover_by_default;
     let fields = Fields { lanes: "1".to_owned(), events, conditions, recover, ..Fields::default() };
-    show_add_form(&service, page, &workspace, fields, new_idempotency_key(), None).await
+    show_add_form(&service, page, &workspace, fields, new_idempotency_key(), Refusal::default()).await
 }
 
 async fn add(
@@ -170,7 +196,7 @@ async fn add(
     WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
     Extension(change): Extension<Change>,
-    form: FormData,
+    Submission { form, is_of_other_session }: Submission,
 ) -> Result<Response, Problem> {
     let page = page.in_workspace(&service, &workspace).await?;
     let mut fields = Fields::from_form(&service.event_types, &form);
@@ -178,6 +204,10 @@ async fn add(
     fields.prefer_typed_events(&service.event_types, false);
     let idempotency_key =
         Uuid::parse_str(form.get("key")).map_or_else(|_| new_idempotency_key(), |key| key.to_string());
+    if is_of_other_session {
+        let refusal = Refusal::of_outdated(page.texts, &mut fields, is_of_other_session);
+        return show_add_form(&service, page, &workspace, fields, idempotency_key, refusal).await;
+    }
     let mut errors = Errors::default();
     errors.check(local_url::check_name(&service, &fields.url));
     if fields.chat.is_asked {
@@ -197,10 +227,13 @@ async fn add(
         }
         // The user went back, changed the form and sent it again. It gets a new key, so the next attempt succeeds.
         Err(problem) if problem.field() == Some("Idempotency-Key") => {
-            let problem = problem.with_reason(ProblemReason::FormAlreadyUsed);
-            show_add_form(&service, page, &workspace, fields, new_idempotency_key(), Some(problem)).await
+            let refusal = Refusal::of_problem(page.texts, &fields, problem.with_reason(ProblemReason::FormAlreadyUsed));
+            show_add_form(&service, page, &workspace, fields, new_idempotency_key(), refusal).await
         }
-        Err(problem) => show_add_form(&service, page, &workspace, fields, idempotency_key, Some(problem)).await,
+        Err(problem) => {
+            let refusal = Refusal::of_problem(page.texts, &fields, problem);
+            show_add_form(&service, page, &workspace, fields, idempotency_key, refusal).await
+        }
     }
 }
 
@@ -227,7 +260,7 @@ async fn show_current(
     if let Some(offered) = params.get("format").and_then(BodyFormat::parse) {
         fields.chat.format = Some(offered);
     }
-    show_edit_form(&service, page, (&at, &back), fields, config.version, None).await
+    show_edit_form(&service, page, (&at, &back), fields, &config, Refusal::default()).await
 }
 
 async fn edit(
@@ -235,37 +268,61 @@ async fn edit(
     at: EndpointPath,
     State(service): State<Arc<Service>>,
     Extension(change): Extension<Change>,
-    form: FormData,
+    Submission { form, is_of_other_session }: Submission,
 ) -> Result<Response, Problem> {
     let mut fields = Fields::from_form(&service.event_types, &form);
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let back = way_back(&service, &page, &at, &endpoint).await;
-    let current = endpoint.config;
+    let mut current = endpoint.config;
     fields.prefer_typed_events(&service.event_types, current.events.iter().any(|event| event.as_str() != ALL_EVENTS));
     let version: u64 = form.get("key").parse().unwrap_or_default();
-    let mut errors = Errors::default();
-    errors.check(local_url::check_name(&service, &fields.url));
-    let patch = fields.to_patch(can_recover(&service), &mut errors);
-    let changed = match errors.finish() {
-        Ok(()) => {
-            let known = IfMatch::version(version);
-            let update = service.update_endpoint(&at.workspace, &at.endpoint, &known, patch);
-            change.make(&service, &at.workspace, update).await
-        }
-        Err(problem) => Err(with_errors_of(problem, service.parse_patch(&patch))),
-    };
-    match changed {
-        Ok(_) if still_needs_other_url(&service, &page, &at).await => {
-            Ok(Flash::warning(page.texts.repair.same_url).redirect(&page, &format!("{}/test", endpoint_path(&at))))
-        }
-        Ok(_) => Ok(Flash::success(page.texts.endpoint_form.saved).redirect(&page, &back)),
-        Err(problem) if problem.status() == StatusCode::NOT_FOUND => Err(problem),
-        Err(problem) => {
-            let fields = fields.with_current_secrets(&current);
-            let page = page.in_workspace(&service, &at.workspace).await?;
-            show_edit_form(&service, page, (&at, &back), fields, version, Some(problem)).await
+    let mut is_overtaken = version != current.version;
+    let mut problem = None;
+    if !is_of_other_session && !is_overtaken {
+        match save(&service, &change, &at, &fields, version).await {
+            Ok(()) if still_needs_other_url(&service, &page, &at).await => {
+                let test = format!("{}/test", endpoint_path(&at));
+                return Ok(Flash::warning(page.texts.repair.same_url).redirect(&page, &test));
+            }
+            Ok(()) => return Ok(Flash::success(page.texts.endpoint_form.saved).redirect(&page, &back)),
+            Err(refused) if refused.status() == StatusCode::NOT_FOUND => return Err(refused),
+            // The other change came while this one was being saved.
+            Err(refused) if refused.status() == StatusCode::PRECONDITION_FAILED => {
+                current = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
+                is_overtaken = true;
+            }
+            Err(refused) => problem = Some(refused),
         }
     }
+    let mut fields = fields.with_current_secrets(&current);
+    let mut refusal = match problem {
+        Some(problem) => Refusal::of_problem(page.texts, &fields, problem),
+        None => Refusal::of_outdated(page.texts, &mut fields, is_of_other_session),
+    };
+    if is_overtaken {
+        let saved = Fields::from_config(&service.event_types, &current);
+        refusal.conflict =
+            Some(merge::merge(page.texts, &service.event_types, form.get("opened"), &mut fields, &saved));
+    }
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    show_edit_form(&service, page, (&at, &back), fields, &current, refusal).await
+}
+
+/// Changes an endpoint, if it still has this version.
+async fn save(
+    service: &Service,
+    change: &Change,
+    at: &EndpointPath,
+    fields: &Fields,
+    version: u64,
+) -> Result<(), Problem> {
+    let mut errors = Errors::default();
+    errors.check(local_url::check_name(service, &fields.url));
+    let patch = fields.to_patch(can_recover(service), &mut errors);
+    errors.finish().map_err(|problem| with_errors_of(problem, service.parse_patch(&patch)))?;
+    let known = IfMatch::version(version);
+    change.make(service, &at.workspace, service.update_endpoint(&at.workspace, &at.endpoint, &known, patch)).await?;
+    Ok(())
 }
 
 /// Whether the overview would lead back to the form. That happens if the owner has changed nothing, perhaps because the URL
@@ -287,7 +344,7 @@ async fn check_url(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
-    form: FormData,
+    Submission { form, .. }: Submission,
 ) -> Result<Response, Problem> {
     let url = form.get("url");
     if let Some(local) = LocalUrl::find(&service, page.texts, &workspace, url).await? {
@@ -319,6 +376,7 @@ async fn show_options(
         trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
         choice: choice.ok_or_else(crate::page_not_found)?.with_sample(types),
         fields: Fields { conditions: ConditionForm::of(types, &Conditions::default()), ..Fields::default() },
+        suggestions: Suggestions::find(&service, &page, &workspace, None).await,
         errors: FormErrors::default(),
         page,
     }))
@@ -337,13 +395,13 @@ async fn show_add_form(
     workspace: &WorkspaceId,
     fields: Fields,
     idempotency_key: String,
-    problem: Option<Problem>,
+    refusal: Refusal,
 ) -> Result<Response, Problem> {
     let title = page.texts.webhooks.add;
     let cancel = format!("{}/workspaces/{workspace}", page.base());
     let action = format!("{cancel}/endpoints/new");
     let key = FormKey::Idempotency(idempotency_key);
-    show_form(service, page, workspace, title, (action, cancel), key, fields, problem).await
+    show_form(service, page, workspace, title, (action, cancel), key, fields, refusal).await
 }
 
 async fn show_edit_form(
@@ -351,13 +409,15 @@ async fn show_edit_form(
     page: Page,
     (at, back): (&EndpointPath, &str),
     fields: Fields,
-    version: u64,
-    problem: Option<Problem>,
+    current: &Config,
+    refusal: Refusal,
 ) -> Result<Response, Problem> {
     let title = page.texts.endpoint_form.edit;
     let path = format!("{}{}", page.base(), endpoint_path(at));
     let (action, cancel) = (format!("{path}/edit"), format!("{}{back}", page.base()));
-    show_form(service, page, &at.workspace, title, (action, cancel), FormKey::Version(version), fields, problem).await
+    let digests = merge::digests(&service.event_types, &Fields::from_config(&service.event_types, current));
+    let key = FormKey::Version { endpoint: at.endpoint.clone(), version: current.version, digests };
+    show_form(service, page, &at.workspace, title, (action, cancel), key, fields, refusal).await
 }
 
 #[allow(clippy::too_many_arguments)]
@@ -369,11 +429,12 @@ async fn show_form(
     (action, cancel): (String, String),
     key: FormKey,
     fields: Fields,
-    problem: Option<Problem>,
+    refusal: Refusal,
 ) -> Result<Response, Problem> {
     let plan = service.plan(workspace).await?;
     let texts = page.texts;
-    let status = problem.as_ref().map_or(StatusCode::OK, Problem::status);
+    let status = refusal.status();
+    let problem = refusal.problem.as_ref();
     let longest = service.policy.longest_timeout();
     let timeout = match fields.parse_timeout() {
         Some(seconds @ 1..) => Duration::from_secs(seconds.into()).min(longest),
@@ -420,13 +481,15 @@ async fn show_form(
         plan,
         lanes_max: LANES_MAX,
         headers_max: CUSTOM_HEADERS_MAX,
-        auth: AuthFields::new(&page, texts, &fields.auth, problem.as_ref()),
-        certificate: CertificateFields::new(&page, texts, &fields.certificate, problem.as_ref()),
-        rate: RateFields::new(texts, texts.rate.title, texts.rate.hint, &fields.rate, problem.as_ref()),
+        auth: AuthFields::new(&page, texts, &fields.auth, problem),
+        certificate: CertificateFields::new(&page, texts, &fields.certificate, problem),
+        rate: RateFields::new(texts, texts.rate.title, texts.rate.hint, &fields.rate, problem),
         after_last_attempt: AfterLastAttempt::new(texts, service, fields.on_exhausted),
         can_recover: can_recover(service),
         recovers_by_default: service.policy.recover_by_default,
-        errors: problem.map(|problem| FormErrors::new(texts, &service.event_types, &problem)).unwrap_or_default(),
+        errors: problem.map(|problem| FormErrors::new(texts, &service.event_types, problem)).unwrap_or_default(),
+        suggestions: Suggestions::find(service, &page, workspace, key.endpoint()).await,
+        refusal,
         action,
         cancel,
         key,

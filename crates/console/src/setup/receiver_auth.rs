@@ -17,7 +17,7 @@ use crate::layout::problem::{self, explain};
 use crate::texts::{Text, Texts};
 
 /// The values of the fields as they were entered.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct AuthValues {
     /// The type of the credentials, as in the API. Empty if there are none.
     kind: String,
@@ -64,6 +64,28 @@ impl AuthValues {
 
     pub fn is_empty(&self) -> bool {
         self.kind.is_empty()
+    }
+
+    /// The values of the selected type, without its secret.
+    pub fn summary(&self) -> String {
+        let values: Vec<&str> = match &*self.kind {
+            "basic" => vec!["Basic", &self.username],
+            "oauth2" => vec!["OAuth 2", &self.token_url, &self.client_id, &self.scope, self.client_auth.as_str()],
+            _ => return String::new(),
+        };
+        let values = values.into_iter().chain(self.params.lines());
+        values.filter(|value| !value.is_empty()).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Empties the secrets. Returns the id and the label of the selected type's field, if it was filled in.
+    pub fn withhold_secret(&mut self, texts: &Texts) -> Option<(&'static str, Text)> {
+        let password = std::mem::take(&mut self.password);
+        let client_secret = std::mem::take(&mut self.client_secret);
+        match &*self.kind {
+            "basic" if !password.is_empty() => Some(("auth_password", texts.auth.password)),
+            "oauth2" if !client_secret.is_empty() => Some(("auth_client_secret", texts.auth.client_secret)),
+            _ => None,
+        }
     }
 
     /// Returns `None` if there are no credentials. An empty secret keeps the current one.

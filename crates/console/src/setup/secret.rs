@@ -101,10 +101,10 @@ struct Secret<'a> {
     secret: &'a str,
     warnings: Vec<String>,
     overlap: Option<Overlap>,
-    /// Whether the webhook is new and can be tested.
-    offers_test: bool,
-    /// The type of that test, if it is a chat message. A channel has no use for the secret.
-    chat_test: Option<&'a str>,
+    /// The type of the first test, if the webhook is new and can be tested.
+    test_type: Option<&'a str>,
+    /// A channel has no use for the secret.
+    is_chat: bool,
     is_unverified: bool,
     endpoint_path: String,
     snippets: Snippets,
@@ -140,9 +140,8 @@ pub fn page(
             Vec::new()
         },
         overlap: Overlap::of(service, &page, workspace, endpoint),
-        offers_test,
-        chat_test: (offers_test && endpoint.config.format.is_chat())
-            .then(|| sample_type(service, &endpoint.config.events)),
+        test_type: offers_test.then(|| sample_type(service, &endpoint.config.events)),
+        is_chat: endpoint.config.format.is_chat(),
         is_unverified: endpoint.config.unverified,
         endpoint_path: format!("{}{path}", page.base()),
         snippets: Snippets::new(texts, service.policy.signature.as_deref()),

@@ -19,7 +19,7 @@ use recadero_core::webhook::sign::{Mistake, Verdict};
 use super::pasted_headers::pasted_headers;
 use super::rotation::Overlap;
 use super::secret::Snippets;
-use crate::access::form::FormData;
+use crate::access::form::Submission;
 use crate::layout::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::endpoint_head::Tab;
@@ -110,7 +110,7 @@ async fn check(
     page: Page,
     at: EndpointPath,
     State(service): State<Arc<Service>>,
-    form: FormData,
+    Submission { form, .. }: Submission,
 ) -> Result<Response, Problem> {
     // Not trimmed, because whitespace matters. Browsers send line breaks as CR LF.
     let text = |name| form.get_all(name).next().unwrap_or_default().replace("\r\n", "\n");

@@ -1,6 +1,6 @@
-//! *Test* for a webhook under repair: one click sends a sample, and the result appears below the button.
+//! Tests that take one click: the first one of a new webhook, and *Test* for a webhook under repair.
 //!
-//! The result comes from the log, so it survives the page's updates and needs no script.
+//! The result of the latter appears below its button. It comes from the log, so it survives the page's updates and needs no script.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
@@ -58,6 +58,30 @@ pub struct QuickTest {
 
 /// The template escapes its values.
 impl HtmlSafe for QuickTest {}
+
+/// The button on the overview of a new webhook.
+#[derive(Template)]
+#[template(path = "console/webhooks/first_test.html")]
+pub struct FirstTest {
+    page: Page,
+    /// The path of the endpoint's page.
+    path: String,
+    event_type: String,
+}
+
+/// The template escapes its values.
+impl HtmlSafe for FirstTest {}
+
+impl FirstTest {
+    /// `None` if the user cannot test it. A chat channel has none either: its page first says who will see the message.
+    pub fn new(service: &Service, page: &Page, path: &str, endpoint: &Endpoint) -> Option<Self> {
+        if !page.may_write() || endpoint.config.format.is_chat() {
+            return None;
+        }
+        let event_type = sample_type(service, &endpoint.config.events).to_owned();
+        Some(Self { page: page.clone(), path: path.to_owned(), event_type })
+    }
+}
 
 impl QuickTest {
     /// `None` unless the endpoint is under repair, and the user can test it.

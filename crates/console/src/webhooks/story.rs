@@ -21,7 +21,7 @@ use super::correction::arrival_check;
 use super::diagnosis::Diagnosis;
 use super::missing::Missing;
 use super::questions::waiting_limit;
-use super::quick_test::{Place, QuickTest};
+use super::quick_test::{FirstTest, Place, QuickTest};
 use super::state::{State, may_have_expired};
 use crate::events::attempt_summary::path_segment;
 use crate::layout::page::Page;
@@ -60,6 +60,7 @@ pub struct Story {
     missing: Missing,
     /// With it, the page shows the steps of a repair: what went wrong, *Test*, and *Enable* or *Resend*.
     test: Option<QuickTest>,
+    first_test: Option<FirstTest>,
 }
 
 /// The template escapes its values.
@@ -116,6 +117,7 @@ impl Story {
             quota: None,
             missing,
             test: QuickTest::new(service, page, &at, endpoint, &advice, Place::Overview),
+            first_test: None,
         };
         match endpoint.disabled.filter(|_| state != State::Paused) {
             Some(disabled) => {
@@ -223,8 +225,13 @@ impl Story {
         }
         match self.step {
             Some(NextStep::Test) if self.test.is_none() => {
-                let is_main = self.state != State::Excluding;
-                self.actions.push(Action { label: texts.send_test, path: format!("{path}/test"), is_main });
+                if self.state == State::New {
+                    self.first_test = FirstTest::new(service, page, path, endpoint);
+                }
+                if self.first_test.is_none() {
+                    let is_main = self.state != State::Excluding;
+                    self.actions.push(Action { label: texts.send_test, path: format!("{path}/test"), is_main });
+                }
             }
             Some(NextStep::SpeedUp) => {
                 let label = page.texts.speed_up.title;

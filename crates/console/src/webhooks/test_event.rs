@@ -1,7 +1,8 @@
 //! Test events: the sample of a type, which can be edited before it is sent, and the request and response.
 //!
-//! The page after the form reads the result from the log. The log has no bodies of tests, so a sample is made again, and
-//! an edited body is handed over. If that is too large, or the test is not in the log, the form is answered directly.
+//! Sending redirects to the result, which comes from the log, so *Reload* sends nothing. The log has no bodies: the result
+//! builds the sample again. An edited body exists only in its form, so that form is answered directly. Its event's id follows
+//! from the form, and an id that is in the log is not sent again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,12 +10,12 @@ use std::sync::Arc;
 use askama::Template;
 use axum::Router;
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::history::attempts::Filter;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::setup::sample::EditedSample;
+use recadero_api::setup::sample::{EditedSample, sample_event, test_id};
 use recadero_api::{Problem, Service, audit};
 use recadero_core::advice::cause::Cause;
 use recadero_core::advice::next_step::NextStep;
@@ -22,22 +23,24 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::events::chat_message::{ChatEvent, ChatMessage, Occasion};
 use recadero_core::ids::{EventId, EventType};
 use recadero_core::settings::subscription::is_subscribed;
+use recadero_core::sha256;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
+use recadero_history::Filter;
 use recadero_texts::Explanation;
 use serde::de::IgnoredAny;
-use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use super::correction::Correction;
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::questions::endpoint_path;
 use super::quick_test::Place;
-use crate::access::form::FormData;
+use crate::access::form::{FormData, Submission};
 use crate::events::event::exchange::AttemptDetails;
 use crate::layout::flash::Flash;
-use crate::layout::handover;
-use crate::layout::page::{Page, show};
+use crate::layout::page::{Page, show_as};
+use crate::layout::problem::explain;
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names::Choice;
 use crate::widgets::{body, event_names, result};
@@ -56,6 +59,7 @@ struct TestPage {
     /// Event types that have a sample.
     samples: Vec<Choice>,
     event: Draft,
+    is_edited: bool,
     /// What a chat channel gets for that event.
     message: Option<ChatMessage>,
     language: String,
@@ -64,64 +68,25 @@ struct TestPage {
     result: Option<TestResult>,
 }
 
+/// What the page shows above its form.
+enum Shown {
+    Nothing,
+    /// Why the event of a form was not sent.
+    Refusal(StatusCode, Flash),
+    /// A test, with its event if the body is known.
+    Test {
+        attempt: Box<Attempt>,
+        event: Option<QueuedEvent>,
+        answers_form: bool,
+    },
+}
+
 struct TestResult {
     attempt: AttemptDetails,
+    has_body: bool,
     correction: Correction,
     /// Whether the next step is on the overview.
     continues_repair: bool,
-}
-
-/// A test whose result the page shows.
-#[derive(Serialize, Deserialize)]
-struct SentTest {
-    /// The number of its attempt.
-    number: u64,
-    /// `None` if it was the sample.
-    edited_body: Option<String>,
-}
-
-impl SentTest {
-    /// Redirects to the page with the result, unless that page could not show it.
-    fn redirect(&self, page: &Page, at: &EndpointPath) -> Option<Response> {
-        // A test that is not in the log has no number.
-        if self.number == 0 {
-            return None;
-        }
-        match self.edited_body {
-            Some(_) => handover::redirect(page, &test_path(at), self),
-            None => Some(page.context.redirect(&format!("{}?attempt={}", test_path(at), self.number))),
-        }
-    }
-
-    /// Reads what [`Self::redirect`] has written.
-    fn of(page: &Page, at: &EndpointPath, params: &Params) -> Option<Self> {
-        match params.get("attempt") {
-            Some(number) => Some(Self { number: number.parse().ok()?, edited_body: None }),
-            None => handover::read(page, &test_path(at), params),
-        }
-    }
-
-    /// The event and its attempt, while the log has it.
-    async fn find(self, service: &Service, at: &EndpointPath) -> Result<Option<(QueuedEvent, Attempt)>, Problem> {
-        let before = self.number.saturating_add(1);
-        let rows = service.attempts(&at.workspace, &at.endpoint, &Filter::default(), Some(before), 1).await?;
-        let Some(attempt) = rows.into_iter().find(|it| it.number == self.number && it.is_test()) else {
-            return Ok(None);
-        };
-        let row = &attempt.row;
-        let sample = || Some(service.event_types.for_test(row.event_type.as_str())?.sample_with_id(&row.event_id));
-        let event = QueuedEvent {
-            id: row.event_id.clone(),
-            event_type: row.event_type.clone(),
-            contact: None,
-            traceparent: None,
-            at_ms: attempt.at_ms,
-            resend: false,
-            original_seq: None,
-            body: self.edited_body.or_else(sample).unwrap_or_default().into(),
-        };
-        Ok(Some((event, attempt)))
-    }
 }
 
 /// The event in the form.
@@ -145,7 +110,7 @@ impl Draft {
         let (event_type, id) = (form.get("event_type"), form.get("event_id"));
         let (body, body_type) = (form.get("body"), form.get("body_type"));
         if body.is_empty() || (!body_type.is_empty() && body_type != event_type) {
-            return Self::sample(service, event_type, id);
+            return Self::sample(service, event_type, new_id().as_str());
         }
         Self { event_type: event_type.to_owned(), id: id.to_owned(), body: body.replace("\r\n", "\n") }
     }
@@ -154,6 +119,12 @@ impl Draft {
     fn edited(&self, service: &Service) -> Option<EditedSample<'_>> {
         let is_edited = self.body != Self::sample(service, &self.event_type, &self.id).body;
         is_edited.then_some(EditedSample { body: &self.body, id: &self.id })
+    }
+
+    /// The id with which an edited event is sent. Every page gives its draft another id, so only a repeated form has the same.
+    fn id_when_edited(&self) -> EventId {
+        let digest = sha256::digest(&[&sha256::with_lengths(&[&self.id, &self.event_type, &self.body])]);
+        test_id(Uuid::from_bytes(std::array::from_fn(|index| digest[index])))
     }
 }
 
@@ -169,82 +140,138 @@ async fn choose(
 ) -> Result<Response, Problem> {
     page.require_write()?;
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&service, &at.workspace).await?;
-    if let Some(test) = SentTest::of(&page, &at, &params)
-        && let Some((sent, attempt)) = test.find(&service, &at).await?
-    {
-        return show_result(&service, page, &at, &endpoint, &sent, attempt).await;
+    let number = params.get("attempt").and_then(|number| number.parse().ok());
+    let test = match number {
+        Some(number) => test_with_number(&service, &at, number).await?,
+        None => None,
+    };
+    let event_type = match &test {
+        Some(test) => test.row.event_type.as_str(),
+        None => params.get("event_type").unwrap_or_else(|| sample_type(&service, &endpoint.config.events)),
+    };
+    let draft = Draft::sample(&service, event_type, new_id().as_str());
+    let mut shown = Shown::Nothing;
+    if let Some(attempt) = test {
+        let mut event = None;
+        if params.get("body") == Some("sample") {
+            event = rebuild(&service, &attempt, None);
+        }
+        shown = Shown::Test { attempt: Box::new(attempt), event, answers_form: false };
     }
-    let event_type = params.get("event_type").unwrap_or_else(|| sample_type(&service, &endpoint.config.events));
-    let event = Draft::sample(&service, event_type, "test");
-    show_event(&service, page, &at, &endpoint, event, None).await
+    show_event(&service, page, &at, &endpoint, draft, shown).await
 }
 
 async fn send(
     page: Page,
     at: EndpointPath,
     State(service): State<Arc<Service>>,
-    form: FormData,
+    Submission { form, is_of_other_session }: Submission,
 ) -> Result<Response, Problem> {
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
-    let mut page = page.in_workspace(&service, &at.workspace).await?;
-    let event = Draft::of(&service, &form);
-    let edited = event.edited(&service);
-    let is_edited = edited.is_some();
-    if is_edited && !is_object(&event.body) {
-        audit::describe_void();
-        page.context.flash = Some(Flash::failure(page.texts.test.not_an_object));
-        return show_event(&service, page, &at, &endpoint, event, None).await;
-    }
-    let (sent, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &event.event_type, edited).await?;
-    // A page under repair reads the result from the log. A test that is not in the log has no number.
-    if let Some(place) = Place::parse(form.get("from"))
-        && attempt.number > 0
-    {
-        let advice = service.advice_after(page.url_access(), &at.workspace, &endpoint, Some(&attempt)).await;
-        if advice.is_under_repair() {
-            return Ok(page.context.redirect(&place.result_path(&at)));
+    let mut draft = Draft::of(&service, &form);
+    let shown = if is_of_other_session {
+        Shown::Refusal(StatusCode::FORBIDDEN, Flash::warning(page.texts.returned_form.test_of_other_session))
+    } else if draft.edited(&service).is_some() {
+        send_edited(&service, page.texts, &at, &draft).await.unwrap_or_else(|problem| {
+            audit::describe_void();
+            Shown::Refusal(problem.status(), Flash::failure(explain(page.texts, &problem).text))
+        })
+    } else {
+        let (event, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &draft.event_type, None).await?;
+        // A test that is not in the log has no number.
+        if attempt.number > 0 {
+            return Ok(redirect_to_result(&service, &page, &at, &endpoint, &attempt, form.get("from")).await);
         }
-        return Ok(summary(&page, &service, &endpoint, &attempt.row).redirect(&page, &endpoint_path(&at)));
+        Shown::Test { attempt: Box::new(attempt), event: Some(event), answers_form: true }
+    };
+    if let Shown::Test { event: Some(sent), .. } = &shown {
+        draft.id = sent.id.to_string();
+        draft.body = indent(&String::from_utf8_lossy(&sent.body));
     }
-    let edited_body = is_edited.then(|| String::from_utf8_lossy(&sent.body).into_owned());
-    let test = SentTest { number: attempt.number, edited_body };
-    match test.redirect(&page, &at) {
-        Some(redirect) => Ok(redirect),
-        None => show_result(&service, page, &at, &endpoint, &sent, attempt).await,
-    }
+    show_event(&service, page, &at, &endpoint, draft, shown).await
 }
 
-async fn show_result(
+/// Sends an edited event, unless its form has done that before.
+async fn send_edited(service: &Service, texts: &Texts, at: &EndpointPath, draft: &Draft) -> Result<Shown, Problem> {
+    if !is_object(&draft.body) {
+        return Ok(Shown::Refusal(StatusCode::UNPROCESSABLE_ENTITY, Flash::failure(texts.test.not_an_object)));
+    }
+    let id = draft.id_when_edited();
+    let edited = draft.edited(service);
+    let filter = Filter { event_id: Some(id.as_str()), ..Filter::default() };
+    let earlier = service.history(&at.workspace).recent_attempts(&at.endpoint, &filter, None, 1).await?.rows.pop();
+    if let Some(attempt) = earlier.filter(Attempt::is_test) {
+        audit::describe_void();
+        let event = rebuild(service, &attempt, edited);
+        return Ok(Shown::Test { attempt: Box::new(attempt), event, answers_form: true });
+    }
+    let (event, attempt) =
+        service.send_test_event_as(&at.workspace, &at.endpoint, id, &draft.event_type, edited).await?;
+    Ok(Shown::Test { attempt: Box::new(attempt), event: Some(event), answers_form: true })
+}
+
+/// `from` names the page with the button, if it is that of a repair.
+async fn redirect_to_result(
     service: &Service,
-    mut page: Page,
+    page: &Page,
     at: &EndpointPath,
     endpoint: &Endpoint,
-    sent: &QueuedEvent,
-    attempt: Attempt,
-) -> Result<Response, Problem> {
-    let advice = service.advice_after(page.url_access(), &at.workspace, endpoint, Some(&attempt)).await;
-    page.context.flash = Some(summary(&page, service, endpoint, &attempt.row));
-    let event = Draft {
-        event_type: sent.event_type.to_string(),
-        id: sent.id.to_string(),
-        body: indent(&String::from_utf8_lossy(&sent.body)),
+    attempt: &Attempt,
+    from: &str,
+) -> Response {
+    let Some(place) = Place::parse(from) else {
+        return page.context.redirect(&format!("{}/test?attempt={}&body=sample", endpoint_path(at), attempt.number));
     };
-    let path = format!("{}{}", page.base(), endpoint_path(at));
-    let mut explanation = None;
-    if advice.cause().is_some_and(Cause::needs_repair) {
-        explanation = Explanation::of_row(page.context.locale, &attempt.row, Some(&endpoint.config), &service.policy);
+    if service.advice_after(page.url_access(), &at.workspace, endpoint, Some(attempt)).await.is_under_repair() {
+        return page.context.redirect(&place.result_path(at));
     }
-    let mut attempt = AttemptDetails::new(service, &page, &path, endpoint, Some(sent), attempt, true);
-    // A test that counts as delivered can need one too.
-    attempt.explanation = attempt.explanation.or(explanation);
-    let correction = Correction::new(&page, &path, endpoint, &advice);
-    let continues_repair = match advice.next_step() {
-        Some(NextStep::Enable | NextStep::Resend) => true,
-        Some(NextStep::Test) => endpoint.disabled.is_some(),
-        _ => false,
-    };
-    show_event(service, page, at, endpoint, event, Some(TestResult { attempt, correction, continues_repair })).await
+    summary(page, service, endpoint, &attempt.row).redirect(page, &endpoint_path(at))
+}
+
+/// The row of the log with this number, if it is a test.
+async fn test_with_number(service: &Service, at: &EndpointPath, number: u64) -> Result<Option<Attempt>, Problem> {
+    let before = Some(number.saturating_add(1));
+    let mut log = service.history(&at.workspace).recent_attempts(&at.endpoint, &Filter::default(), before, 1).await?;
+    Ok(log.rows.pop().filter(|attempt| attempt.number == number && attempt.is_test()))
+}
+
+/// The event that a test in the log has sent.
+fn rebuild(service: &Service, test: &Attempt, edited: Option<EditedSample<'_>>) -> Option<QueuedEvent> {
+    let description = service.event_types.for_test(test.row.event_type.as_str())?;
+    Some(sample_event(&description, test.row.event_id.clone(), edited, test.at_ms))
+}
+
+fn new_id() -> EventId {
+    test_id(Uuid::new_v4())
+}
+
+impl TestResult {
+    async fn new(
+        service: &Service,
+        page: &Page,
+        at: &EndpointPath,
+        endpoint: &Endpoint,
+        attempt: Attempt,
+        event: Option<&QueuedEvent>,
+    ) -> Self {
+        let advice = service.advice_after(page.url_access(), &at.workspace, endpoint, Some(&attempt)).await;
+        let path = format!("{}{}", page.base(), endpoint_path(at));
+        let mut explanation = None;
+        if advice.cause().is_some_and(Cause::needs_repair) {
+            explanation =
+                Explanation::of_row(page.context.locale, &attempt.row, Some(&endpoint.config), &service.policy);
+        }
+        let mut attempt = AttemptDetails::new(service, page, &path, endpoint, event, attempt, true);
+        // A test that counts as delivered can need one too.
+        attempt.explanation = attempt.explanation.or(explanation);
+        let continues_repair = match advice.next_step() {
+            Some(NextStep::Enable | NextStep::Resend) => true,
+            Some(NextStep::Test) => endpoint.disabled.is_some(),
+            _ => false,
+        };
+        let correction = Correction::new(page, &path, endpoint, &advice);
+        Self { attempt, has_body: event.is_some(), correction, continues_repair }
+    }
 }
 
 async fn show_event(
@@ -253,8 +280,26 @@ async fn show_event(
     at: &EndpointPath,
     endpoint: &Endpoint,
     event: Draft,
-    result: Option<TestResult>,
+    shown: Shown,
 ) -> Result<Response, Problem> {
+    let mut page = page.in_workspace(service, &at.workspace).await?;
+    let mut status = StatusCode::OK;
+    let mut result = None;
+    match shown {
+        Shown::Nothing => {}
+        Shown::Refusal(refused, message) => {
+            status = refused;
+            page.context.flash = Some(message);
+        }
+        Shown::Test { attempt, event: sent, answers_form } => {
+            // *Reload* and the choice of a language lead to this result, not to the one on the form's page.
+            if answers_form {
+                page.context.path = format!("{}{}/test?attempt={}", page.base(), endpoint_path(at), attempt.number);
+            }
+            page.context.flash = Some(summary(&page, service, endpoint, &attempt.row));
+            result = Some(TestResult::new(service, &page, at, endpoint, *attempt, sent.as_ref()).await);
+        }
+    }
     let texts = page.texts;
     let mut samples = event_names::choices(texts, &service.event_types, std::slice::from_ref(&event.event_type));
     samples.retain(|choice| service.event_types.description(&choice.event_type).is_some());
@@ -267,26 +312,26 @@ async fn show_event(
         occasion: Occasion::Test,
     };
     let message = || ChatMessage::of(&service.event_types, &language, test);
-    Ok(show(&TestPage {
-        message: endpoint.config.format.is_chat().then(message),
-        language,
-        chat_service: endpoint.config.format.label(),
-        texts,
-        tab: EndpointTab::find(service, &page, at, endpoint, Tab::Test).await?,
-        blocked: match (endpoint.paused, endpoint.config.unverified) {
-            (true, _) => Some(texts.overview.paused),
-            (_, true) => Some(texts.overview.unverified),
-            _ => None,
+    Ok(show_as(
+        status,
+        &TestPage {
+            message: endpoint.config.format.is_chat().then(message),
+            language,
+            chat_service: endpoint.config.format.label(),
+            texts,
+            tab: EndpointTab::find(service, &page, at, endpoint, Tab::Test).await?,
+            blocked: match (endpoint.paused, endpoint.config.unverified) {
+                (true, _) => Some(texts.overview.paused),
+                (_, true) => Some(texts.overview.unverified),
+                _ => None,
+            },
+            samples,
+            is_edited: event.edited(service).is_some(),
+            event,
+            result,
+            page,
         },
-        samples,
-        event,
-        result,
-        page,
-    }))
-}
-
-fn test_path(at: &EndpointPath) -> String {
-    format!("{}/test", endpoint_path(at))
+    ))
 }
 
 /// The first event type with a sample among these subscriptions, or any with a sample. If none has one, any type

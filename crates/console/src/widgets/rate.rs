@@ -11,7 +11,7 @@ use crate::layout::problem::explain;
 use crate::texts::{Text, Texts};
 
 /// The values of the fields as they were entered.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct RateValues {
     events: String,
     per_seconds: String,

@@ -33,7 +33,6 @@ texts! {
             en: "The test message has invented data and no link. Everyone in the channel can see it.",
             es: "El mensaje de prueba tiene datos inventados y no lleva enlace. Lo verán todas las personas del canal.",
         }
-        edit_sample { en: "Edit the sample event", es: "Editar el evento de muestra" }
         not_stored {
             en: "A chat message is built from its event when it is sent. Its text and signatures are not stored.",
             es: "El mensaje de chat se crea a partir del evento al enviarlo. Su texto y sus firmas no se guardan.",

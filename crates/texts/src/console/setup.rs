@@ -28,8 +28,6 @@ texts! {
             es: format!("Las solicitudes también se firman en {header}, con el mismo secreto. Si ya verificas ese \
                          encabezado, conserva tu código."),
         }
-        /// Followed by values of a field.
-        such_as { en: "e.g.", es: "p. ej." }
         /// The fields for what a receiver requires of requests.
         credentials { en: "Credentials, headers and keys", es: "Credenciales, encabezados y claves" }
         /// Followed by a pattern in JSON.

@@ -86,6 +86,7 @@ texts! {
             es: "Envía a tu endpoint una muestra firmada con datos inventados y el encabezado X-Webhook-Test: true. No \
                  espera a otros eventos, y un fallo no cuenta para la cuota de errores.",
         }
+        edit_sample { en: "Edit the sample event", es: "Editar el evento de muestra" }
         send { en: "Send test event", es: "Enviar evento de prueba" }
         delivered(ms: u64) {
             en: format!("Test event delivered in {ms} ms."),
@@ -383,6 +384,9 @@ texts! {
         tag_added { en: "Tag added", es: "Etiqueta asignada" }
         tag_removed { en: "Tag removed", es: "Etiqueta quitada" }
         pattern { en: "Other conditions (JSON pattern)", es: "Otras condiciones (patrón JSON)" }
+        /// Followed by values of a field.
+        in_recent_events { en: "In recent events:", es: "En eventos recientes:" }
+        in_sample { en: "In the sample:", es: "En el ejemplo:" }
         try_it { en: "Try on recent events", es: "Probar con eventos recientes" }
         /// How many recent events fulfil the condition, and how many there are.
         tried(matched: usize, total: usize) {

@@ -16,13 +16,14 @@ use crate::access::form::FormData;
 use crate::layout::problem;
 use crate::texts::{Text, Texts};
 
+/// The longest value that a field suggests, in characters.
+const SUGGESTED_CHARS_MAX: usize = 60;
+
 /// A usual condition: the value at a path must be one of several texts.
 struct Usual {
     name: &'static str,
     label: fn(&Texts) -> Text,
     path: &'static [&'static str],
-    /// An example of a value.
-    example: &'static str,
     values: Values,
 }
 
@@ -57,21 +58,18 @@ const MESSAGE: &[Usual] = &[
         name: "message_type",
         label: |texts| texts.conditions.message_type,
         path: &["message", "message", "type"],
-        example: "text, attachment",
         values: Values::Keywords,
     },
     Usual {
         name: "channel",
         label: |texts| texts.conditions.channel,
         path: &["channel", "source"],
-        example: "whatsapp, facebook",
         values: Values::Keywords,
     },
     Usual {
         name: "sender",
         label: |texts| texts.conditions.sender,
         path: &["sender", "source"],
-        example: "user, workflow",
         values: Values::Keywords,
     },
 ];
@@ -80,17 +78,11 @@ const CONVERSATION_CLOSED: &[Usual] = &[Usual {
     name: "closed_by",
     label: |texts| texts.conditions.closed_by,
     path: &["conversation", "closedBySource"],
-    example: "user, workflow",
     values: Values::Keywords,
 }];
 
-const TAG_UPDATED: &[Usual] = &[Usual {
-    name: "tag",
-    label: |texts| texts.conditions.tag,
-    path: &["tag"],
-    example: "vip, lead",
-    values: Values::Names,
-}];
+const TAG_UPDATED: &[Usual] =
+    &[Usual { name: "tag", label: |texts| texts.conditions.tag, path: &["tag"], values: Values::Names }];
 
 /// The field that says whether a tag was added. It has choices instead of a text.
 const TAG_ACTION: &str = "action";
@@ -107,6 +99,28 @@ fn usual(event_type: &str) -> &'static [Usual] {
     }
 }
 
+pub fn has_usual_fields(event_type: &str) -> bool {
+    !usual(event_type).is_empty()
+}
+
+/// The paths that the fields of a type are about, with their labels.
+pub fn usual_paths(texts: &Texts, event_type: &str) -> Vec<(&'static [&'static str], Text)> {
+    usual(event_type).iter().map(|usual| (usual.path, (usual.label)(texts))).collect()
+}
+
+/// What to type into each field, by its name, to select this event. A value that the field would read as another is left out.
+pub fn usual_values(event_type: &str, body: &Value) -> Vec<(String, String)> {
+    let value = |usual: &Usual| {
+        let shown = usual.values.show(&json!([value_at(body, usual.path)?]))?;
+        (shown.chars().count() <= SUGGESTED_CHARS_MAX).then(|| (field_name(event_type, usual.name), shown))
+    };
+    usual(event_type).iter().filter_map(value).collect()
+}
+
+pub fn value_at<'a>(body: &'a Value, path: &[&str]) -> Option<&'a Value> {
+    path.iter().try_fold(body, |value, name| value.get(*name))
+}
+
 /// The patterns for added and removed tags, with their names in the form.
 fn tag_actions() -> [(&'static str, Value); 2] {
     [("added", json!(["add"])), ("removed", json!([{"anything-but": ["add"]}]))]
@@ -115,7 +129,7 @@ fn tag_actions() -> [(&'static str, Value); 2] {
 /// The condition for an event type, as the form shows it.
 #[derive(Clone, Default)]
 pub struct ConditionFields {
-    /// The names, labels, values and examples of the fields for usual conditions.
+    /// The names, labels and values of the fields for usual conditions.
     pub fields: Vec<ConditionField>,
     /// `added`, `removed` or empty. `None` if the type is not about tags.
     pub tag_action: Option<String>,
@@ -128,7 +142,6 @@ pub struct ConditionField {
     pub name: String,
     pub label: fn(&Texts) -> Text,
     pub value: String,
-    pub example: &'static str,
 }
 
 /// The name of a form field, such as `condition/message.sent/channel`.
@@ -166,7 +179,6 @@ impl ConditionFields {
             name: field_name(event_type, usual.name),
             label: usual.label,
             value: take(&mut rest, usual.path, &|value| usual.values.show(value)).unwrap_or_default(),
-            example: usual.example,
         };
         let fields = usual(event_type).iter().map(field).collect();
         let tag_action = (event_type == TAG_TYPE).then(|| {
@@ -185,7 +197,6 @@ impl ConditionFields {
             name: field_name(event_type, usual.name),
             label: usual.label,
             value: value(usual.name),
-            example: usual.example,
         };
         Self {
             fields: usual(event_type).iter().map(field).collect(),
@@ -243,7 +254,12 @@ impl ConditionForm {
     }
 
     pub fn get(&self, event_type: &str) -> Option<&ConditionFields> {
-        self.0.iter().find(|(known, _)| known.as_str() == event_type).map(|(_, fields)| fields)
+        self.0.get(&EventType::trusted(event_type))
+    }
+
+    /// Takes the condition of one event type from another form.
+    pub fn copy_from(&mut self, other: &Self, event_type: &EventType) {
+        self.0.insert(event_type.clone(), other.0.get(event_type).cloned().unwrap_or_default());
     }
 
     /// The pattern of each event type. `None` removes a condition. A condition for a type that is not among `selected`

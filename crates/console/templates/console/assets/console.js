@@ -86,6 +86,16 @@ addEventListener('pageshow', () => document.querySelectorAll('[aria-busy]').forE
 const formPage = document.querySelector('meta[name=form-page]');
 if (formPage) history.replaceState(null, '', formPage.content + location.hash);
 
+// A background request without a session leaves the page as it is, and says so until a request succeeds.
+document.addEventListener('htmx:afterRequest', ({ detail }) => {
+  const shown = document.getElementById('session-ended');
+  if (detail.successful) shown?.remove();
+  if (shown || detail.xhr.status !== 401) return;
+  const note = Object.assign(document.createElement('p'), { id: 'session-ended', className: 'note warn', role: 'alert' });
+  note.textContent = document.querySelector('meta[name=session-ended]').content;
+  document.getElementById('content').prepend(note);
+});
+
 // A page in a frame tells its host how high it is. Only the operator's sites can be that host.
 if (parent !== window) {
   const tellHeight = () => parent.postMessage({ type: 'recadero:height', height: Math.ceil(root.getBoundingClientRect().height) }, '*');
