@@ -294,14 +294,17 @@ class WithSystemd(unittest.TestCase):
 
     def back_up(self) -> None:
         reader = self.reader
+        # A daily job has none of this shell's variables.
+        reader.type("unset REDISCLI_AUTH RECADERO_API_URL RECADERO_API_TOKEN")
         reader.follow("Back up")
-        (workspace,) = yaml.safe_load((reader.folder / "endpoints.yaml").read_text())["workspaces"]
+        (backup,) = (reader.etc / "backups").iterdir()
+        (workspace,) = yaml.safe_load((backup / "endpoints.yaml").read_text())["workspaces"]
         (endpoint,) = workspace["endpoints"]
         self.assertEqual((workspace["notify"], endpoint["url"]), (["you@example.com"], self.missing_page))
 
         reader.ports["copy"] = free_port()
         address = ("--bind", "127.0.0.1", "--port", reader.ports["copy"])
-        reader.run("copy", "redis-server", *address, "--dir", reader.folder)
+        reader.run("copy", "redis-server", *address, "--dir", backup)
         until("the copy", lambda: "PONG" in reader.redis("ping", port="copy"))
         self.assertIn(endpoint["id"], reader.redis("keys", "*", port="copy"))
 
@@ -331,10 +334,9 @@ class OnKubernetes(unittest.TestCase):
         for flag, value in zip(options[::2], options[1::2], strict=True):
             if flag == "--from-env-file":
                 data |= variables_in(cls.reader.folder / value)
-            elif flag == "--from-file":
-                data[value] = (cls.reader.folder / value).read_text()
             else:
-                data |= dict([value.split("=", 1)])
+                assert flag == "--from-file", "everyone can see the arguments of a process"
+                data[value] = (cls.reader.folder / value).read_text()
         return {"kind": "Secret", "metadata": {"name": name}, "stringData": data}
 
     def variables_of(self, template: dict[str, object]) -> dict[str, str]:

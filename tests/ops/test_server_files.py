@@ -75,15 +75,24 @@ class Repair(Files):
         self.start_redis().stop()
         self.repair()
 
+    def test_it_passes_on_a_value_that_looks_like_a_line_of_a_manifest(self) -> None:
+        redis = self.start_redis()
+        self.redis("set", "workspace", "filestack")
+        redis.stop()
+        self.repair()
+        self.assertEqual(list(self.directory.glob("*.damaged-*")), [])
+
     def test_it_removes_a_script_that_was_cut_off_and_keeps_the_rest(self) -> None:
         redis = self.start_redis()
         self.redis("set", "kept", "1")
         (file,) = self.directory.glob("appendonlydir/*.incr.aof")
         redis.stop()
         complete = file.read_bytes()
-        file.write_bytes(complete + b"*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET\r\n$3\r\ncut\r\n$1\r\n1\r\n")
+        damaged = complete + b"*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET\r\n$3\r\ncut\r\n$1\r\n1\r\n"
+        file.write_bytes(damaged)
         self.repair()
         self.assertEqual(file.read_bytes(), complete)
+        self.assertEqual([copy.read_bytes() for copy in self.directory.glob("*.damaged-*")], [damaged])
         self.start_redis()
         self.assertEqual(self.redis("keys", "*"), "kept")
 

@@ -1,6 +1,6 @@
 //! Brings stored data to the newest format.
 //!
-//! - From formats 3 and 4, only the number in `meta` changes. Events flow meanwhile.
+//! - From format 3 or later, only the number in `meta` changes. Events flow meanwhile.
 //! - From format 1, all data is copied to new keys while no process runs. The old keys stay until
 //!   [`Migration::remove_old_keys`]. A run keeps no progress: it removes what an earlier one has copied, and starts again.
 //!   So it can be killed at any point, and the old release may have run in between.

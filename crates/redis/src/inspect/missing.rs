@@ -22,7 +22,11 @@ impl RedisStore {
 pub(super) fn of_primaries(infos: &[ServerInfo], memory_max: Option<u64>) -> Vec<Finding> {
     let mut warnings = Vec::new();
     if !infos.iter().all(has_append_only_file) {
-        warnings.push("the append-only file is off: a restart of Redis loses waiting events; set appendonly yes");
+        // A Redis that first learns of it from its configuration file starts empty.
+        warnings.push(
+            "the append-only file is off: a restart of Redis loses waiting events; set appendonly yes with CONFIG SET \
+             first, and in redis.conf once the file is written",
+        );
     }
     if !infos.iter().all(|info| has_memory_limit(info, memory_max)) {
         warnings.push(
