@@ -1,4 +1,4 @@
-//! What a form hands to the page that it redirects to, if that is personal data or too long for a URL.
+//! What a form hands to the page that it redirects to, if that is personal data, which no URL may have.
 //!
 //! It is in a cookie with a MAC of the session and the page, so nothing is stored on the server. The page's URL has the
 //! beginning of the MAC. A reload therefore shows the same, and another tab or an older entry of the browser's history

@@ -63,7 +63,6 @@ texts! {
     Outcome {
         delivered { en: "Delivered", es: "Entregado" }
         failed { en: "Failed", es: "Fallido" }
-        skipped { en: "Skipped", es: "Omitido" }
         unsubscribed { en: "Skipped: no longer subscribed", es: "Omitido: suscripción cancelada" }
         erased { en: "Skipped: data erased", es: "Omitido: datos eliminados" }
     }

@@ -4,10 +4,8 @@ texts! {
     ReturnedForm {
         /// A background request has found no session.
         session_ended {
-            en: "Your session has ended. To keep what you have typed, open the console again in another tab, then \
-                 continue here.",
-            es: "Tu sesión ha finalizado. Para no perder lo que has escrito, vuelve a abrir la consola en otra pestaña \
-                 y continúa aquí.",
+            en: "Your session has ended. Open the console again in another tab, then continue here.",
+            es: "Tu sesión ha finalizado. Vuelve a abrir la consola en otra pestaña y continúa aquí.",
         }
         other_session {
             en: "Not saved yet: you signed in again after you opened this form. Check it and save again.",
