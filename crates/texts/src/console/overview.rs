@@ -53,8 +53,8 @@ texts! {
             es: "Superaron un límite antes de llegar a tu servidor. Reenvíalos si aún no lo has hecho.",
         }
         lost_until_repair {
-            en: "They are in the event history. You can resend them here once the webhook is enabled and works.",
-            es: "Están en el historial de eventos. Podrás reenviarlos aquí cuando el webhook esté habilitado y \
+            en: "They are in the event history. You can get them here once the webhook is enabled and works.",
+            es: "Están en el historial de eventos. Podrás recibirlos desde aquí cuando el webhook esté habilitado y \
                  funcione.",
         }
         lost_resent {
