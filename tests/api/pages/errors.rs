@@ -227,7 +227,8 @@ async fn all_invalid_fields_are_reported_at_once(kind: StoreKind) {
     let names = ["url", "events", "condition/message.sent/pattern", "lanes", "rate_events", "auth_username", "headers"];
     for form in [format!("{WEBHOOKS}/endpoints/new"), format!("{}/edit", endpoint.replace("/v1", "/console"))] {
         let page = browser.get(&form).await;
-        let refused = browser.send(&page, &form, &fields).await;
+        let key = page.text.split("name=\"key\" value=\"").nth(1).unwrap().split('"').next().unwrap();
+        let refused = browser.send(&page, &form, &[&fields[..], &[("key", key)]].concat()).await;
         assert_eq!(refused.status, 422, "{refused:?}");
         let (summary, form) = refused.text.split_once("<form class=\"card webhook-form\"").unwrap();
         assert!(summary.contains("The webhook was not saved. Fix 7 errors:"), "{summary}");

@@ -491,9 +491,11 @@ async fn completions_and_man_pages_cover_every_command_and_option() {
     }
     // Test the completions in bash, which is always installed.
     let (_, script) = run(&["completions", "bash"], &[]).await;
-    let check = "eval \"$SCRIPT\"; COMP_WORDS=(recadero se); COMP_CWORD=1; _recadero recadero se recadero; \
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, script).unwrap();
+    let check = "source \"$SCRIPT\"; COMP_WORDS=(recadero se); COMP_CWORD=1; _recadero recadero se recadero; \
                  echo ${COMPREPLY[@]}";
-    let completed = Command::new("bash").args(["-c", check]).env("SCRIPT", &script).output().unwrap();
+    let completed = Command::new("bash").args(["-c", check]).env("SCRIPT", file.path()).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&completed.stdout).trim(), "serve", "{completed:?}");
 
     let (status, page) = run(&["man"], &[]).await;

@@ -84,8 +84,9 @@ async fn only_workspaces_that_would_miss_a_notice_are_named() {
     assert!(log.contains("of 1 workspace with endpoints (silent)") && log.matches(WARNING).count() == 1, "{log}");
 
     service.call("PATCH", "/v1/workspaces/silent", json!({"notify": ["bo@acme.test"]})).await;
-    let (status, warnings) = doctor("warning", &with_servers(&service.redis, &service.rabbit, &variables)).await;
-    assert_eq!((status, warnings), (0, Vec::new()));
+    // It also warns of a process whose roles are still starting.
+    let variables = with_servers(&service.redis, &service.rabbit, &variables);
+    until("doctor has no warning", TIMEOUT, async || doctor("warning", &variables).await == (0, Vec::new())).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
