@@ -238,7 +238,7 @@ impl Owner {
             return self.compare_with(id.clone(), false).await;
         }
         let page = self.site.found(&path).await.unwrap();
-        let form = between(&page, "question\"", "</form>").next().unwrap();
+        let form = between(&page, "question\" method", "</form>").next().unwrap();
         let before = self.endpoint().await;
         let response = self.site.request("POST", &path, hidden_fields(form)).await;
         self.findings.expect("a skip that is offered works", response.status() == 303, || words(response.body()));
@@ -306,7 +306,7 @@ impl Owner {
         let button = between(&list, "<form class=\"send-again", "</form>").next()?;
         let fields = hidden_fields(button) + if includes_discarded { "&include_discarded=1" } else { "" };
         let page = self.site.ask(&truth.page("/replay"), fields).await;
-        let form = between(&page, "question\"", "</form>").next();
+        let form = between(&page, "question\" method", "</form>").next();
         if let Some(named) = number_in(button) {
             let agrees = form.and_then(number_in) == Some(named);
             self.findings.expect(BUTTON_COUNT, agrees, || format!("{}: {}", words(button), words(&page)));
