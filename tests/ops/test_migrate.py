@@ -31,6 +31,8 @@ BOOKKEEPING = (":migration", ":durability")
 OWN_VERSION = r"headers user-agent: 'Recadero/[\d.]+' became 'Recadero/[\d.]+'$"
 # The dump's timeouts happened under another setting, with which the release does not explain them.
 OWN_TIMEOUT = r"explanation what: '.* within 5 seconds\.' became '.* within 300 ms\.'$"
+# The advice for a 410 begins with turning the receiver on again.
+ADVICE_FOR_410 = r"explanation action: 'Give the webhook a new URL, .*' became 'Turn it on again and test, "
 # If no record waits, the archive reaches until the time of the request, which is after that of the dump.
 UNTIL_THE_REQUEST = r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]"
 # The exit statuses for a refused migration, and for options or a release that do not fit the store.
@@ -124,7 +126,7 @@ class Promises:
     migrates_meanwhile = False
     final_format = NEWEST_FORMAT
     # The differences that the upgrade guide names, as patterns.
-    known_differences = [OWN_VERSION, OWN_TIMEOUT]
+    known_differences = [OWN_VERSION, OWN_TIMEOUT, ADVICE_FOR_410]
 
     @classmethod
     def upgrade(cls):
@@ -327,6 +329,7 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
     dump, migrations, final_format = FIFTH_WITH_ARCHIVE, [], 6
     known_differences = [
         OWN_VERSION,
+        ADVICE_FOR_410,
         UNTIL_THE_REQUEST,
         # A resent copy of this event waits. The release listed the event as dropped until the copy's first attempt.
         r"outages-example-80/events\S* (body )?data 16 deliveries 0\b",
@@ -335,7 +338,7 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
 
 class SixthReleaseWithItsArchive(FourthReleaseWithItsArchive):
     dump, migrations, final_format = SIXTH_WITH_ARCHIVE, [], 7
-    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
+    known_differences = [OWN_VERSION, ADVICE_FOR_410, UNTIL_THE_REQUEST]
 
 
 class SeventhReleaseWithItsArchive(SixthReleaseWithItsArchive):
