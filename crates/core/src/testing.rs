@@ -26,14 +26,19 @@ pub enum Bug {
     /// A lane generation ends while its last event is being attempted.
     GenerationEndsEarly,
     /// Events wait in the lanes that they were appended to, whatever the endpoint has now.
+    #[doc(hidden)]
     MoveNeverStarts,
     /// A move takes events from the oldest lane generation while one in between has later ones.
+    #[doc(hidden)]
     MovesOldestFirst,
     /// Lanes that get moved events send at once.
+    #[doc(hidden)]
     MovedLanesReady,
     /// A lane generation that has only moved events is given another number of lanes.
+    #[doc(hidden)]
     MovedLanesResized,
     /// A move takes the followers of a batch out of their lane.
+    #[doc(hidden)]
     MovesFollowers,
     /// A leased lane can be leased again.
     SecondLease,
