@@ -16,7 +16,7 @@ function Moves.sources(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if not is_complete(lane) then return {} end
     -- The migration from format 1 leaves kept events in lanes that have never sent. A moved event would take their place.
-    if lane.kept_events > 0 and Generations.number_of(lane) ~= generations[1].number then return {} end
+    if lane.kept_events > 0 and Generations.number_of(lane) > generations[1].number then return {} end
     if lane.waiting_events > 0 and Generations.number_of(lane) ~= generations[#generations].number then
       Moves.read_last_event(lane)
       sources[#sources + 1] = lane
