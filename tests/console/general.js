@@ -74,6 +74,22 @@ module.exports = (shared) => describe("general", { concurrency: false }, () => {
         assert.equal((await service.api("GET", "/v1/workspaces/shop/endpoints")).data.length, 1);
     });
 
+    it("Save keeps the form open after its session has expired", async () => {
+        const form = await user.context.newPage();
+        await form.goto(new URL(`${WORKSPACE}/notices`, page.url()).href);
+        const field = form.getByLabel("URL Slack");
+        await field.fill(`${receiver.url}/typed`);
+        await user.context.clearCookies();
+        await form.clock.setFixedTime(Date.now() + 86_400_000);
+        await form.getByRole("button", { name: "Save Slack" }).click();
+        await form.getByRole("alert").getByText("Your session has ended.").waitFor();
+        await page.goto(await service.consoleUrl("shop"));
+        await form.getByRole("button", { name: "Save Slack" }).click();
+        await form.getByText("Not saved yet").waitFor();
+        assert.equal(await field.inputValue(), `${receiver.url}/typed`);
+        await form.close();
+    });
+
     it("the navigation leads to each page of the workspace, and marks it", async () => {
         await user.open(WORKSPACE);
         const navigation = page.getByRole("navigation", { name: "Workspace" });

@@ -8,6 +8,7 @@ use crate::service::{HttpResponse, Service, StoreKind};
 
 promises! {
     a_form_of_a_replaced_session_returns_without_its_secrets_and_saves_nothing,
+    the_url_for_notices_returns_after_its_session_was_replaced,
     only_a_writer_of_the_workspace_on_the_same_origin_gets_a_form_back,
     after_a_conflict_the_form_names_and_keeps_the_other_change,
     a_setting_that_both_have_changed_is_named_before_it_is_replaced,
@@ -120,6 +121,27 @@ async fn a_form_of_a_replaced_session_returns_without_its_secrets_and_saves_noth
             assert_eq!(endpoint["auth"], json!({"type": "basic", "username": "ana"}));
         }
     }
+}
+
+async fn the_url_for_notices_returns_after_its_session_was_replaced(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let notices = "/console/workspaces/acme/notices";
+    let action = format!("{notices}/slack");
+    let fields = [("url", "https://hooks.slack.example/typed")];
+    let page = browser.get(notices).await;
+    sign_in_again(&service, &mut browser, "acme", false).await;
+    let before = audit_entries(&service).await;
+    let returned = browser.send(&page, &action, &fields).await;
+    assert!(returned.status == 403 && returned.text.contains("Not saved yet"), "{returned:?}");
+    assert!(returned.text.contains("value=\"https://hooks.slack.example/typed\""), "{returned:?}");
+    assert!(!browser.get(notices).await.text.contains("hooks.slack.example"));
+    assert_eq!(audit_entries(&service).await, before);
+    location(&browser.send(&returned, &action, &fields).await);
+    assert!(browser.get(notices).await.text.contains("hooks.slack.example"));
+
+    sign_in_again(&service, &mut browser, "acme", true).await;
+    assert!(!browser.send(&returned, &action, &fields).await.text.contains("typed"), "only a writer gets it back");
 }
 
 async fn only_a_writer_of_the_workspace_on_the_same_origin_gets_a_form_back(kind: StoreKind) {

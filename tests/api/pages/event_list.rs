@@ -91,6 +91,10 @@ async fn every_list_has_the_states_with_their_counts(kind: StoreKind) {
         assert_eq!((states(&page), ids(&page)), ((labels.clone(), current), events.to_vec()));
         assert!(events.is_empty() || page.contains("<aside"), "{label} opens an event beside the list");
     }
+    for filter in ["event_id=dropped", "day=2020-01-01"] {
+        let page = browser.get(&format!("{path}/attempts?{filter}")).await.text;
+        assert_eq!(states(&page).0[1..5], ["Delivered", "Waiting <b>2</b>", "Dropped", "Failed attempts"], "{filter}");
+    }
     let unused = service.endpoint().await.replace("/v1", "/console");
     assert!(first.contains("Resend events"), "{first}");
     assert!(!browser.get(&format!("{unused}/attempts")).await.text.contains("Resend events"), "nothing to resend");

@@ -61,6 +61,8 @@ pub struct Session {
     pub caller: Caller,
     /// The workspace's users, while an administrator sees the pages as they do.
     pub customer: Option<Caller>,
+    /// When it ends at the latest, in Unix seconds.
+    pub until_s: u64,
     record: EphemeralKey,
     /// Keyed with the cookie's value, so only those who can read the cookie can make a valid MAC.
     key: HmacKey,
@@ -101,7 +103,13 @@ impl Session {
         }
         let record = claims.record();
         let is_active = service.store.get(&record).await? == Some(claims.id());
-        let session = || Self { caller: claims.caller, customer: None, record, key: HmacKey::new(cookie.as_bytes()) };
+        let session = || Self {
+            caller: claims.caller,
+            customer: None,
+            until_s: claims.until_s,
+            record,
+            key: HmacKey::new(cookie.as_bytes()),
+        };
         Ok(is_active.then(session))
     }
 

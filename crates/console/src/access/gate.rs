@@ -19,11 +19,12 @@ use crate::page_not_found;
 
 /// The forms that reach their handler even if a page of another session has sent them. Each handler takes a [`Submission`].
 /// The origin, the scopes and the workspace are checked as for any form.
-const FORMS_THAT_KEEP_INPUT: [&str; 7] = [
+const FORMS_THAT_KEEP_INPUT: [&str; 8] = [
     // These return with their input.
     "/console/workspaces/{workspace}/endpoints/new",
     "/console/workspaces/{workspace}/endpoints/{endpoint}/edit",
     "/console/workspaces/{workspace}/endpoints/{endpoint}/test",
+    "/console/workspaces/{workspace}/notices/{channel}",
     // These only read, so they work as usual.
     "/console/workspaces/{workspace}/endpoints/check",
     "/console/workspaces/{workspace}/endpoints/preview",

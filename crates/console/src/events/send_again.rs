@@ -21,6 +21,7 @@ use recadero_core::store::replays::ReplayFilter;
 use recadero_history::{Cause, Limit, ReplayPlan};
 use uuid::Uuid;
 
+use super::replay_progress::ReplayProgress;
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show_as};
@@ -105,6 +106,13 @@ struct NothingToSend {
     sentences: Vec<String>,
     /// The page with the button, below the console's path.
     back: String,
+    related: Related,
+}
+
+/// What stands around the question, or around the answer that there is nothing to send.
+struct Related {
+    /// *Back* leads here after a resend, and must not look as if nothing had happened.
+    last_replay: ReplayProgress,
     alternative: Option<SendAgain>,
 }
 
@@ -131,8 +139,11 @@ async fn show_question(
     selection.excludes_discarded = plan.filter.exclude_discarded;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
-    let alternative = SendAgain::switching_discarded(&service, &page, &at, &form)?;
-    Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list"), alternative))
+    let related = Related {
+        last_replay: ReplayProgress::find(&service, &page, &at).await?,
+        alternative: SendAgain::switching_discarded(&service, &page, &at, &form)?,
+    };
+    Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list"), related))
 }
 
 /// Finds the events that a form selects.
@@ -195,7 +206,7 @@ fn ask(
     selection: &Selection,
     plan: &ReplayPlan,
     origin: &str,
-    alternative: Option<SendAgain>,
+    related: Related,
 ) -> Response {
     let texts = page.texts;
     let (list, list_name) = list_of(texts, at, &plan.filter);
@@ -225,7 +236,7 @@ fn ask(
         }
         sentences.extend(warning);
         breadcrumbs.push(Breadcrumb::current(texts.replay.title));
-        let nothing = NothingToSend { page, breadcrumbs, texts, sentences, back, alternative };
+        let nothing = NothingToSend { page, breadcrumbs, texts, sentences, back, related };
         return show_as(StatusCode::UNPROCESSABLE_ENTITY, &nothing);
     }
     sentences.push(texts.replay.order.to_owned());
@@ -252,7 +263,8 @@ fn ask(
         is_discouraged: needs_repair,
         period: plan.filter.until_ms.map(|until_ms| (Timestamp(since_ms), Timestamp(until_ms))),
         effects: sentences,
-        alternative,
+        last_replay: Some(related.last_replay),
+        alternative: related.alternative,
         fields,
         button: texts.actions.resend.to_owned(),
         action: format!("{}/replay", endpoint_path(at)),

@@ -89,7 +89,11 @@ impl Views {
             let shared = names.map(|name| (name, params.get(name).unwrap_or_default()));
             with_query(&format!("{path}/{list}"), [own].into_iter().chain(shared))
         };
+        // The counts are those of whole lists, so they would not match a link that keeps a filter.
+        let has_period = Period::of(params).is_ok_and(|period| period.is_set());
+        let is_filtered = has_period || SHARED_FILTERS.iter().any(|name| params.get(name).is_some());
         let link = |view: View, label, count| {
+            let count = if is_filtered && view != View::Waiting { None } else { count };
             let href = match view {
                 View::Waiting => format!("{path}/queue"),
                 View::Dropped => filtered("dropped", ("reason", "")),

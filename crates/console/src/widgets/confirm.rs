@@ -7,6 +7,7 @@ use askama::Template;
 use axum::response::Response;
 use recadero_api::audit;
 
+use crate::events::replay_progress::ReplayProgress;
 use crate::events::send_again::SendAgain;
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
@@ -37,6 +38,8 @@ pub struct Question {
     pub figures: Option<Figures>,
     /// When those events were received.
     pub period: Option<(Timestamp, Timestamp)>,
+    /// The last resend, which may have done already what the user is asked about.
+    pub last_replay: Option<ReplayProgress>,
     /// A test of the receiver, before the user decides.
     pub test: Option<QuickTest>,
     /// What will happen, one sentence or more in each.

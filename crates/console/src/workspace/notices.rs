@@ -6,7 +6,7 @@ use askama::Template;
 use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{NoticePath, WorkspacePath};
@@ -15,7 +15,7 @@ use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::policy::MailServer;
 
-use crate::access::form::FormData;
+use crate::access::form::Submission;
 use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show_as};
 use crate::layout::problem::explain;
@@ -93,13 +93,18 @@ async fn list(
 }
 
 async fn set(
-    page: Page,
+    mut page: Page,
     at: NoticePath,
     State(service): State<Arc<Service>>,
-    form: FormData,
+    Submission { form, is_of_other_session }: Submission,
 ) -> Result<Response, Problem> {
     let value = form.get("url").to_owned();
     let channel = Some(at.channel);
+    if is_of_other_session {
+        page.context.flash = Some(Flash::warning(page.texts.returned_form.other_session));
+        let returned = show(page, &service, &at.workspace, Change { channel, value, ..Change::default() }).await?;
+        return Ok((StatusCode::FORBIDDEN, returned).into_response());
+    }
     match service.set_notice_url(&at.workspace, at.channel, &value).await {
         Ok(set) if set.secret.is_some() => {
             let path = notices_path(&at.workspace);

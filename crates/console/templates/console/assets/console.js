@@ -86,14 +86,37 @@ addEventListener('pageshow', () => document.querySelectorAll('[aria-busy]').forE
 const formPage = document.querySelector('meta[name=form-page]');
 if (formPage) history.replaceState(null, '', formPage.content + location.hash);
 
-// A background request without a session leaves the page as it is, and says so until a request succeeds.
-document.addEventListener('htmx:afterRequest', ({ detail }) => {
-  const shown = document.getElementById('session-ended');
-  if (detail.successful) shown?.remove();
-  if (shown || detail.xhr.status !== 401) return;
+function showSessionEnded() {
   const note = Object.assign(document.createElement('p'), { id: 'session-ended', className: 'note warn', role: 'alert' });
   note.textContent = document.querySelector('meta[name=session-ended]').content;
-  document.getElementById('content').prepend(note);
+  if (!document.getElementById('session-ended')) document.getElementById('content').prepend(note);
+}
+
+// A background request without a session leaves the page as it is, and says so until a request succeeds.
+document.addEventListener('htmx:afterRequest', ({ detail }) => {
+  if (detail.successful) document.getElementById('session-ended')?.remove();
+  if (detail.xhr.status === 401) showSessionEnded();
+});
+
+// Without a session, a form leads to the sign-in page, and its input is lost. If the session may have ended, a form with
+// data-keeps-input therefore asks first, and waits until the user has signed in again in another tab.
+let formWithSession;
+document.addEventListener('submit', async (event) => {
+  const { target: form, submitter } = event;
+  if (event.defaultPrevented || form === formWithSession || !('keepsInput' in form.dataset)) return;
+  const hasExpired = Date.now() >= document.querySelector('meta[name=session-until]').content * 1000;
+  if (!hasExpired && !document.getElementById('session-ended')) return;
+  event.preventDefault();
+  const response = await fetch(location.href, { headers: { 'HX-Request': 'true' } }).catch(() => undefined);
+  submitter?.removeAttribute('aria-busy');
+  if (response?.status === 401) {
+    showSessionEnded();
+    document.getElementById('session-ended').scrollIntoView();
+    return;
+  }
+  formWithSession = form;
+  form.requestSubmit(submitter);
+  formWithSession = undefined;
 });
 
 // A page in a frame tells its host how high it is. Only the operator's sites can be that host.
