@@ -23,6 +23,7 @@ promises! {
     maintenance_reports_a_move_until_it_is_done,
     lanes_that_have_only_moved_events_are_not_resized,
     lanes_can_change_any_number_of_times_while_the_events_move,
+    the_kept_payloads_of_ended_lanes_do_not_hold_up_a_move,
     a_moved_copy_is_found_and_not_resent_twice,
     an_erasure_finds_the_events_on_both_sides_of_a_move,
     a_restored_event_comes_before_the_moved_ones_of_its_contact,
@@ -182,6 +183,18 @@ async fn lanes_can_change_any_number_of_times_while_the_events_move(open: &Open)
     }
     fixture.deliver(&lease).await;
     assert_whole_and_in_order(&fixture.deliver_all().await, 2, 9, 3);
+}
+
+async fn the_kept_payloads_of_ended_lanes_do_not_hold_up_a_move(open: &Open) {
+    let fixture = backlog(open, 1, 4, 2).await;
+    fixture.deliver_all().await;
+    fixture.change_lanes("ep_a", 2).await;
+    for number in 5..=8 {
+        fixture.publish_for_contact(&number.to_string(), number % 2).await;
+    }
+    fixture.change_lanes("ep_a", 4).await;
+    assert_eq!(step(&fixture, ALL).await.moved, 4);
+    assert_whole_and_in_order(&fixture.deliver_all().await, 5, 8, 2);
 }
 
 async fn a_moved_copy_is_found_and_not_resent_twice(open: &Open) {
