@@ -11,7 +11,7 @@ use clap::Arg;
 use clap::builder::PossibleValue;
 use recadero_core::parsing::input::typed::{choice, trim, unquoted};
 
-use super::check::{SECRET_CHARS_MIN, unencoded_smtp_password};
+use super::check::{SECRET_CHARS_MIN, smtp_url, unencoded_smtp_password};
 use super::parse::{invalid, parse_duration};
 use crate::input::flags::cleaned;
 
@@ -87,7 +87,10 @@ pub fn doubt(argument: &Arg, text: &str) -> Option<String> {
             let entry = entries(&cleaned(text)).find(is_rising)?.to_owned();
             Some(format!("{entry:?} is one duration; separate several with commas"))
         }
-        Kind::Word if argument.get_long() == Some("smtp-url") => unencoded_smtp_password(text).map(str::to_owned),
+        // The error of an invalid URL has this advice itself.
+        Kind::Word if argument.get_long() == Some("smtp-url") && smtp_url(text).is_ok() => {
+            unencoded_smtp_password(text).map(str::to_owned)
+        }
         _ => None,
     }
 }

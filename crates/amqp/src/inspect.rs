@@ -81,9 +81,11 @@ fn problem(text: String) -> Finding {
 }
 
 /// What to do about a connection that cannot be opened.
-fn connection_advice(refusal: Option<Refusal>) -> &'static str {
+pub(super) fn connection_advice(refusal: Option<Refusal>) -> &'static str {
     match refusal {
-        Some(Refusal::AccessRefused) => "check the user and the password in RECADERO_AMQP_URL",
+        Some(Refusal::AccessRefused) => {
+            "check the user and the password in RECADERO_AMQP_URL, or in RECADERO_AMQP_USERNAME and RECADERO_AMQP_PASSWORD"
+        }
         Some(Refusal::NotAllowed) => {
             "create the virtual host (rabbitmqctl add_vhost) and give the user permissions, or correct RECADERO_AMQP_URL"
         }

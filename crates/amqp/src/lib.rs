@@ -230,7 +230,10 @@ impl Broker for AmqpBroker {
 
 /// Declares the missing parts of a topology, or only checks it. Uses a separate connection.
 pub async fn prepare(url: &AmqpUrl, topology: &Topology, declare: bool) -> Result<Report, BrokerError> {
-    let connection = Link::new(url, "declare").connect().await?;
+    let connection = Link::new(url, "declare").connect().await.map_err(|error| {
+        let advice = inspect::connection_advice(error.refusal);
+        error.reword(|text| format!("{text}; {advice}"))
+    })?;
     let report = topology.prepare(&connection, declare).await;
     close_connection(&connection).await;
     report

@@ -63,7 +63,10 @@ fn finding(severity: Severity, text: impl Into<String>) -> Finding {
 fn with_advice(error: String) -> String {
     let mentions = |words: &[&str]| words.iter().any(|word| error.contains(word));
     if mentions(&["WRONGPASS", "NOAUTH", "AuthenticationFailed", "authentication failed"]) {
-        format!("{error}; check the user and the password in RECADERO_REDIS_URL")
+        format!(
+            "{error}; check the user and the password in RECADERO_REDIS_URL, or in RECADERO_REDIS_USERNAME and \
+             RECADERO_REDIS_PASSWORD"
+        )
     } else if mentions(&["RECADERO_REDIS_CA_FILE"]) {
         // The error has its own advice about the certificate.
         error

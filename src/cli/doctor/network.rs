@@ -42,8 +42,8 @@ pub async fn check_smtp(settings: &Settings) -> Finding {
         }
         Err(error) => {
             let text = format!(
-                "{address}: {error}; check the host, the port, tls= and the password in RECADERO_SMTP_URL, and \
-                 RECADERO_MAIL_FROM"
+                "{address}: {error}; check the host, the port, tls= and the password in RECADERO_SMTP_URL or \
+                 RECADERO_SMTP_PASSWORD, and RECADERO_MAIL_FROM"
             );
             Finding::new(Severity::Problem, "smtp", text)
         }

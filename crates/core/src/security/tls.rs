@@ -122,6 +122,13 @@ pub fn advice(error: &str, option: &str) -> Option<String> {
     if untrusted {
         return Some(format!("its CA is not trusted; add it to {option}"));
     }
+    // `openssl req -x509` makes such a certificate by default.
+    if error.contains("CaUsedAsEndEntity") {
+        return Some(format!(
+            "the server's certificate is marked as that of a CA; make a new one with `openssl req -x509 -addext \
+             basicConstraints=critical,CA:FALSE -addext subjectAltName=DNS:HOST`, and add it to {option}"
+        ));
+    }
     if error.contains("InvalidContentType") {
         return Some("the server does not use TLS on this port".to_owned());
     }

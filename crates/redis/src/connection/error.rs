@@ -18,9 +18,6 @@ const SCRIPT_KILLED: &str = "Script killed by user";
 /// Replaces the client library's error for a URL with `#insecure`, which names a feature of Cargo.
 const ALWAYS_VERIFIED: &str = "Recadero always verifies the certificate; remove #insecure from RECADERO_REDIS_URL, and add \
     the server's CA, or its self-signed certificate, to RECADERO_REDIS_CA_FILE";
-/// The advice for a certificate that `openssl req -x509` has made with its defaults.
-const CERTIFICATE_OF_CA: &str = "the server's certificate is marked as that of a CA; make a new one with `openssl req -x509 \
-    -addext basicConstraints=critical,CA:FALSE -addext subjectAltName=DNS:HOST`, and add it to RECADERO_REDIS_CA_FILE";
 
 /// Classifies the error of a command.
 pub fn store_error(error: RedisError) -> StoreError {
@@ -40,8 +37,6 @@ pub fn connection_error(address: &str, error: &RedisError) -> StoreError {
     let error = error.to_string();
     let cause = if error.contains("Cannot create insecure client") {
         ALWAYS_VERIFIED.to_owned()
-    } else if error.contains("CaUsedAsEndEntity") {
-        format!("{error} ({CERTIFICATE_OF_CA})")
     } else if let Some(advice) = tls::advice(&error, "RECADERO_REDIS_CA_FILE") {
         format!("{error} ({advice})")
     } else {
