@@ -73,8 +73,8 @@ async fn the_question_before_a_resend_is_a_page_that_changes_nothing(kind: Store
     assert_eq!(service.get(&format!("{endpoint}/replay")).await.status, 404);
     assert_eq!(Browser::of(&service, "acme", true).await.get(location(&pressed)).await.status, 403);
 
-    assert!(!question.text.contains("<progress"), "{question:?}");
+    assert!(!question.text.contains("Last resend"), "{question:?}");
     location(&browser.send(&page, &replay, &[("state", "dropped"), ("confirmed", "1")]).await);
     let back = browser.get(location(&pressed)).await;
-    assert!(back.text.contains("<progress"), "Back shows that it has been answered: {back:?}");
+    assert!(back.text.contains("Last resend"), "Back shows that it has been answered: {back:?}");
 }

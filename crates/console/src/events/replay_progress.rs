@@ -71,6 +71,10 @@ impl ReplayProgress {
         text(replay.resent, replay.matched)
     }
 
+    fn started(&self, replay: &Replay) -> Timestamp {
+        Timestamp(replay.created_ms)
+    }
+
     /// The times of which the archive may lack events.
     fn gaps(&self) -> Vec<(Timestamp, Timestamp)> {
         let gaps = self.replay.iter().flat_map(|replay| &replay.gaps);

@@ -118,7 +118,7 @@ impl Views {
                 link(View::Skipped, labels.skipped, None),
                 Link { href: discarded, label: labels.discarded, count: None, is_current: false },
             ],
-            since: totals.since_ms.map(Timestamp),
+            since: if is_filtered { None } else { totals.since_ms.map(Timestamp) },
         }
     }
 

@@ -484,6 +484,8 @@ texts! {
             en: format!("Resending cancelled: {resent} of {matched} were queued"),
             es: format!("Reenvío detenido: {resent} de {matched} eventos en cola"),
         }
+        /// A time follows.
+        last { en: "Last resend", es: "Último reenvío" }
         cancel { en: "Stop resending", es: "Detener el reenvío" }
     }
 }
