@@ -126,6 +126,18 @@ module.exports = (shared) => describe("lists", { concurrency: false }, () => {
         });
     }
 
+    it("Yesterday selects the day before the reader's", async (test) => {
+        const user = await signIn(test, { ...PHONE, timezoneId: "Europe/Madrid" });
+        const { page } = user;
+        await page.clock.setFixedTime(new Date("2020-02-29T23:30:00Z"));
+        await user.open(`${webhook}/dropped?since=2020-01-01T00:00:00Z`);
+        await page.locator("#period-menu > summary").click();
+        await page.getByRole("button", { name: "Ayer" }).click();
+        await page.waitForURL(/day=/);
+        const { searchParams } = new URL(page.url());
+        assert.deepEqual(["day", "offset", "since"].map((name) => searchParams.get(name)), ["2020-02-29", "-60", ""]);
+    });
+
     it("the confirmation of a resend has the choice about discarded events", async (test) => {
         const user = await signIn(test, PHONE);
         const { page } = user;

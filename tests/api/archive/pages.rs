@@ -14,6 +14,7 @@ promises! {
     a_workspace_that_has_only_its_log_can_be_searched_and_deleted,
     a_contact_is_found_after_the_store_has_forgotten_its_events,
     rows_name_the_contact_from_the_archive_to_those_who_may_read_payloads,
+    the_list_of_a_webhook_names_a_contact_whose_payload_only_the_archive_has,
     the_log_is_listed_in_pages_with_the_newest_event_first,
     without_its_storage_a_search_has_what_the_store_has_and_says_so,
     right_after_a_burst_the_body_is_there_and_a_replay_is_counted_and_shown,
@@ -57,11 +58,30 @@ async fn rows_name_the_contact_from_the_archive_to_those_who_may_read_payloads(k
         let page = owner.get(&format!("{EVENTS}?query={query}")).await.text;
         assert!(page.contains("<bdi>Marta Gil</bdi>") && page.contains("Name, phone, text or ID"), "{query}: {page}");
     }
+    let quoted = owner.get(&format!("{EVENTS}?query=%22Marta+Gil%22")).await.text;
+    assert!(quoted.contains("Try without them.") && quoted.contains("Results from all webhooks"), "{quoted}");
     let page = staff(&it).await.get(EVENTS).await.text;
     assert_eq!(rows(&page), ["old Delivered"]);
     assert!(!page.contains("Marta") && page.contains("Event ID or contact ID"), "{page}");
     assert_eq!(it.delete("/v1/workspaces/acme/contacts/7/data").await.status, 200);
     assert!(!owner.get(EVENTS).await.text.contains("Marta"));
+}
+
+async fn the_list_of_a_webhook_names_a_contact_whose_payload_only_the_archive_has(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.append_for(&endpoint, 0, "old", Some("7"), r#"{"contact":{"id":7,"firstName":"Marta","lastName":"Gil"}}"#).await;
+    it.deliver(&endpoint).await;
+    it.deliver_new(&endpoint, names("e", 0..60)).await;
+    it.after(Duration::from_secs(600)).await;
+    let list = format!("{}/attempts?event_id=old", endpoint.replace("/v1", "/console"));
+    let mut owner = Browser::of(&it, "acme", true).await;
+    let page = owner.get(&list).await.text;
+    assert!(page.contains("<bdi>Marta Gil</bdi>"), "{page}");
+    let page = staff(&it).await.get(&list).await.text;
+    assert!(page.contains("<code>old</code>") && !page.contains("Marta"), "{page}");
+    assert_eq!(it.delete("/v1/workspaces/acme/contacts/7/data").await.status, 200);
+    assert!(!owner.get(&list).await.text.contains("Marta"));
 }
 
 async fn the_log_is_listed_in_pages_with_the_newest_event_first(kind: StoreKind) {

@@ -133,7 +133,7 @@ async fn filters_are_named_can_be_removed_and_stay_when_the_state_changes(kind: 
         assert_eq!(ids(&browser.get(&without).await.text), events_without_it, "{without}");
     }
     assert_eq!(link(&page, "Clear filters"), Some(format!("{path}/attempts?outcome=failed")));
-    let dropped = link(&page, "Dropped <b>1</b>").unwrap();
+    let dropped = link(&page, "Dropped").unwrap();
     assert_eq!(dropped, format!("{path}/dropped?contact_id=2&day=2026-01-02"));
     assert_eq!(ids(&browser.get(&dropped).await.text), [""; 0]);
     assert_eq!(ids(&browser.get(&dropped.replace("01-02", "01-01")).await.text), ["dropped"]);

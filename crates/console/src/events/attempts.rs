@@ -155,13 +155,14 @@ async fn list(
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
-    contacts::complete(&service, &page, (&at, &endpoint), &mut list.rows).await?;
+    query.is_live &= seek == Seek::First;
+    let sources = if query.is_live { contacts::Sources::Store } else { contacts::Sources::StoreAndArchive };
+    contacts::complete(&service, &page, (&at, &endpoint), &mut list.rows, sources).await?;
     let sorted = |sort| format!("{path}/attempts?{}", LogQuery { sort, ..query.clone() }.to_url_query("", ""));
     let headings = [
         query.sort.heading(Column::Time, texts.log.time, "w-3", sorted),
         query.sort.heading(Column::Duration, texts.terms.duration, "w-2 number", sorted),
     ];
-    query.is_live &= seek == Seek::First;
     // An open section would keep the list from refreshing.
     list.rows.iter_mut().for_each(|event| event.is_open &= !query.is_live);
     let event_path = match EventId::parse(&query.event_id).filter(|_| list.rows.is_empty()) {

@@ -3,7 +3,7 @@
 //! The log only has a hash of each contact, so a name comes from a payload that is still stored. It is shown to those who may
 //! read payloads, and disappears when the contact's data is erased.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, future, stream};
@@ -17,6 +17,7 @@ use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Endpoint;
 use serde::Deserialize;
 use serde_json::Value;
+use tokio::time::sleep;
 
 use super::event_log::LoggedEvent;
 use crate::layout::page::Page;
@@ -32,6 +33,17 @@ const CONCURRENT_READS: usize = 4;
 
 /// No further event is looked up after this time. Finding one deep in a long queue takes many steps.
 const LOOKUP_TIME_MAX: Duration = Duration::from_millis(500);
+
+/// How long a list waits for names from the archive.
+const ARCHIVE_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// Where the payloads of a webhook's log are looked for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Sources {
+    /// For a list that refreshes. The store has the payloads of the latest events.
+    Store,
+    StoreAndArchive,
+}
 
 /// The name of an event's contact, or else what identifies it. `None` if the event was published for another contact
 /// than the one in its body.
@@ -106,6 +118,7 @@ pub async fn complete(
     page: &Page,
     (at, endpoint): (&EndpointPath, &Endpoint),
     rows: &mut [LoggedEvent],
+    sources: Sources,
 ) -> Result<(), Problem> {
     let deadline = service.clock.monotonic() + LOOKUP_TIME_MAX;
     let mut lookups = Vec::new();
@@ -127,15 +140,39 @@ pub async fn complete(
     }
     let kept = service.kept_payloads(at, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
     let mut names: HashMap<ContactHash, Option<String>> = HashMap::new();
-    for event in failed.iter().flatten().map(|found| &found.event).chain(&kept) {
+    let add = |names: &mut HashMap<_, _>, event: &QueuedEvent| {
         if let Some(contact) = event.contact {
             names.entry(contact.keyed(endpoint.config.contact_key)).or_insert_with(|| name(event));
+        }
+    };
+    for event in failed.iter().flatten().map(|found| &found.event).chain(&kept) {
+        add(&mut names, event);
+    }
+    if sources == Sources::StoreAndArchive {
+        let mut asked = HashSet::new();
+        let mut events = Vec::new();
+        for LoggedEvent { latest, .. } in rows.iter() {
+            if latest.contact.is_some_and(|contact| !names.contains_key(&contact) && asked.insert(contact)) {
+                events.push(latest.event_id.clone());
+            }
+        }
+        for event in archived_payloads(service, &at.workspace, events).await {
+            add(&mut names, &event);
         }
     }
     for row in rows {
         row.contact = row.latest.contact.and_then(|contact| names.get(&contact)?.clone());
     }
     Ok(())
+}
+
+/// Those of the events whose payloads the archive returns in time. One that it does not return only leaves a name out.
+async fn archived_payloads(service: &Service, workspace: &WorkspaceId, events: Vec<EventId>) -> Vec<QueuedEvent> {
+    let history = service.history(workspace);
+    let read = async |event: EventId| history.logged_event(&event).await.ok().flatten();
+    let in_time = stream::iter(events).map(read).buffered(CONCURRENT_READS).take_until(sleep(ARCHIVE_TIME_MAX));
+    let found: Vec<_> = in_time.collect().await;
+    found.into_iter().flatten().map(|logged| logged.event).collect()
 }
 
 async fn locate(

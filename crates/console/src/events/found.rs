@@ -121,6 +121,9 @@ impl FoundEvents {
         let mut nothing = None;
         if found.has_ended_empty() && !query.has_found() && interruption.is_none() {
             nothing = Some(why_nothing(texts, query, &found.missing));
+            if payloads == Some(PayloadSearch::Done) && query.text.contains(['"', '“', '«']) {
+                reach.notes.insert(0, (own.quoted.to_owned(), None));
+            }
             if payloads == Some(PayloadSearch::NoLog) {
                 reach.notes.push((own.unwanted_not_kept.to_owned(), None));
             }

@@ -118,7 +118,7 @@ impl Live {
         let events = log.page(service, texts, endpoint, &path, (&Seek::First, Column::DEFAULT), EVENTS);
         let mut events = events.map_or(Vec::new(), |page| page.rows);
         let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
-        contacts::complete(service, page, (&at, endpoint), &mut events).await?;
+        contacts::complete(service, page, (&at, endpoint), &mut events, contacts::Sources::Store).await?;
         let mut story = Story::tell(service, page, workspace, endpoint, state).await?;
         let undelivered = Undelivered { lost: story.lost_events(), ..Undelivered::of(endpoint, service.now_ms()) };
         let figures = Figures::new(texts, path.clone(), undelivered);

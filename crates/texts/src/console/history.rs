@@ -136,6 +136,7 @@ texts! {
         reach { en: "How far back this goes", es: "Hasta dónde llega el registro" }
         last_hour { en: "Last hour", es: "Última hora" }
         last_day { en: "Last day", es: "Último día" }
+        yesterday { en: "Yesterday", es: "Ayer" }
         last_week { en: "Last week", es: "Última semana" }
         day { en: "Day", es: "Día" }
         find { en: "Find", es: "Buscar" }

@@ -15,6 +15,12 @@ texts! {
         empty { en: "No events yet.", es: "Aún no hay eventos." }
         /// A search has ended without a result.
         not_found { en: "No event was found.", es: "No se ha encontrado ningún evento." }
+        /// Above the results. A webhook's field leads here too.
+        of_all_webhooks { en: "Results from all webhooks", es: "Resultados de todos los webhooks" }
+        quoted {
+            en: "Words in quotation marks must be in the same field. Try without them.",
+            es: "Las palabras entre comillas deben estar en el mismo campo. Prueba sin comillas.",
+        }
         unwanted { en: "Received; no webhook wanted it", es: "Recibido; ningún webhook lo pedía" }
         /// The state of an event at a webhook.
         unknown { en: "Result not known", es: "Resultado desconocido" }

@@ -74,6 +74,15 @@ document.addEventListener('input', ({ target }) => {
   for (const field of target.closest('#period-menu')?.querySelectorAll('input') ?? []) if (field.type !== target.type) field.value = '';
 });
 
+// Only the browser knows which day yesterday was. The button then sends its form.
+document.addEventListener('click', ({ target }) => {
+  if (target.id !== 'yesterday') return;
+  const now = new Date();
+  const day = document.getElementById('day');
+  day.valueAsNumber = Date.UTC(now.getFullYear(), now.getMonth(), now.getDate() - 1);
+  day.dispatchEvent(new Event('input', { bubbles: true }));
+});
+
 document.addEventListener('submit', (event) => {
   // Some forms wait for a receiver. A second click would send them twice.
   if (event.submitter?.ariaBusy) event.preventDefault();
