@@ -148,7 +148,7 @@ pub async fn complete(
     for event in failed.iter().flatten().map(|found| &found.event).chain(&kept) {
         add(&mut names, event);
     }
-    if sources == Sources::StoreAndArchive {
+    if sources == Sources::StoreAndArchive && service.logs_payloads(&at.workspace).await? {
         let mut asked = HashSet::new();
         let mut events = Vec::new();
         for LoggedEvent { latest, .. } in rows.iter() {
@@ -170,7 +170,8 @@ pub async fn complete(
 async fn archived_payloads(service: &Service, workspace: &WorkspaceId, events: Vec<EventId>) -> Vec<QueuedEvent> {
     let history = service.history(workspace);
     let read = async |event: EventId| history.logged_event(&event).await.ok().flatten();
-    let in_time = stream::iter(events).map(read).buffered(CONCURRENT_READS).take_until(sleep(ARCHIVE_TIME_MAX));
+    // One at a time, so that the workspace's other reads of the archive do not wait.
+    let in_time = stream::iter(events).then(read).take_until(sleep(ARCHIVE_TIME_MAX));
     let found: Vec<_> = in_time.collect().await;
     found.into_iter().flatten().map(|logged| logged.event).collect()
 }
