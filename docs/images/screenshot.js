@@ -1,4 +1,4 @@
-// Plays a day of a shop on a private service, and writes the picture of the console that the README shows.
+// Plays a day of a shop on a private service, and writes the pictures of the console that the README shows.
 //
 //     cargo build && NODE_PATH=$(sh tests/node.sh) RECADERO_BINARY=target/debug/recadero node docs/images/screenshot.js
 "use strict";
@@ -40,6 +40,25 @@ async function start(folder) {
     return [await Service.serve({ ...options, ...clock }, clock), setHoursAgo];
 }
 
+/**
+ * Lets a second webhook fail until it is disabled, and takes its picture.
+ * @param {Service} service
+ * @param {User} user
+ * @param {Receiver} receiver
+ */
+async function showDisabled(service, user, receiver) {
+    receiver.status = 500;
+    receiver.responseBody = 'Internal Server Error\n  could not connect to the database "contacts"';
+    const settings = { url: receiver.url, description: "CRM", events: ["customer.*"] };
+    const endpoint = `/endpoints/${(await service.api("POST", `${WORKSPACE}/endpoints`, settings)).id}`;
+    for (let id = 1; id <= 18; id++) await service.publish("acme", { event_type: "customer.created", event_id: `evt_${id}` });
+    await until("the webhook to be disabled", async () => (await service.api("GET", WORKSPACE + endpoint)).disabled);
+    await user.open(`/console/workspaces/acme${endpoint}`);
+    const list = await user.page.getByRole("region", { name: "Latest events" }).boundingBox();
+    const clip = { x: 0, y: 0, width: SIZE.width, height: list.y + list.height + 20 };
+    await user.page.screenshot({ path: path.join(__dirname, "console-disabled.png"), clip });
+}
+
 /** @param {string} folder */
 async function main(folder) {
     const [service, setHoursAgo] = await start(folder);
@@ -70,9 +89,12 @@ async function main(folder) {
     await user.open(`/console/workspaces/acme${endpoint}`);
     // The picture leaves out the list between the figures and the charts, to fit the README's first screen.
     await user.page.getByRole("region", { name: "Latest events" }).evaluate((list) => list.remove());
+    // The page recommends a test only because the URL has just been changed.
+    await user.page.getByRole("link", { name: "Send a test" }).evaluate((link) => link.remove());
     const charts = await user.page.locator("#charts").boundingBox();
     const clip = { x: 0, y: 0, width: SIZE.width, height: charts.y + charts.height + 20 };
     await user.page.screenshot({ path: path.join(__dirname, "console.png"), clip });
+    await showDisabled(service, user, receiver);
     await Promise.all([browser.close(), receiver.stop()]);
 }
 

@@ -18,6 +18,8 @@ const ACME = "/console/workspaces/acme";
 const NOT_PAGES = ["/", "/console", "/accent.css", "/assets/{name}", "/body", "/live", "/attempts/new", "/progress", "/options"];
 /** The ends of the routes that `otherPages` takes. */
 const TAKEN_OTHERWISE = ["/demo", "/created", "/enter", "/replay", "/secret"];
+/** The ends of the routes for a webhook that is behind, which the scene lacks. behind.js takes their pictures. */
+const NOT_IN_SCENE = ["/speed-up"];
 
 function getRoutes() {
     const files = fs.readdirSync(SOURCE, { recursive: true }).filter((file) => file.endsWith(".rs"));
@@ -95,7 +97,7 @@ function otherPages(scene) {
 }
 
 function allPages(scene) {
-    const leftOut = [...NOT_PAGES, ...TAKEN_OTHERWISE];
+    const leftOut = [...NOT_PAGES, ...TAKEN_OTHERWISE, ...NOT_IN_SCENE];
     const routes = getRoutes().filter((route) => !leftOut.some((end) => route.endsWith(end)));
     return [...routes.flatMap((route) => pagesOf(route, scene)), ...otherPages(scene)];
 }
