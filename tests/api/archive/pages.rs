@@ -72,7 +72,7 @@ async fn the_list_of_a_webhook_names_a_contact_whose_payload_only_the_archive_ha
     let endpoint = it.endpoint().await;
     it.append_for(&endpoint, 0, "old", Some("7"), r#"{"contact":{"id":7,"firstName":"Marta","lastName":"Gil"}}"#).await;
     it.deliver(&endpoint).await;
-    it.deliver_new(&endpoint, names("e", 0..60)).await;
+    it.after(DAY).await.deliver_new(&endpoint, names("e", 0..60)).await;
     it.after(Duration::from_secs(600)).await;
     let list = format!("{}/attempts?event_id=old", endpoint.replace("/v1", "/console"));
     let mut owner = Browser::of(&it, "acme", true).await;

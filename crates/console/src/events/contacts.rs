@@ -3,7 +3,7 @@
 //! The log only has a hash of each contact, so a name comes from a payload that is still stored. It is shown to those who may
 //! read payloads, and disappears when the contact's data is erased.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, future, stream};
@@ -11,13 +11,13 @@ use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{ContactHash, EventId, WorkspaceId};
 use recadero_core::parsing::text::one_line;
-use recadero_core::store::event_log;
+use recadero_core::store::event_log::{self, EventQuery};
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Endpoint;
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::time::sleep;
+use tokio::time::timeout;
 
 use super::event_log::LoggedEvent;
 use crate::layout::page::Page;
@@ -34,7 +34,8 @@ const CONCURRENT_READS: usize = 4;
 /// No further event is looked up after this time. Finding one deep in a long queue takes many steps.
 const LOOKUP_TIME_MAX: Duration = Duration::from_millis(500);
 
-/// How long a list waits for names from the archive.
+/// How many of the workspace's events a list reads from the archive for their names, and how long it waits for them.
+const ARCHIVED_EVENTS: usize = 200;
 const ARCHIVE_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// Where the payloads of a webhook's log are looked for.
@@ -148,16 +149,13 @@ pub async fn complete(
     for event in failed.iter().flatten().map(|found| &found.event).chain(&kept) {
         add(&mut names, event);
     }
-    if sources == Sources::StoreAndArchive && service.logs_payloads(&at.workspace).await? {
-        let mut asked = HashSet::new();
-        let mut events = Vec::new();
-        for LoggedEvent { latest, .. } in rows.iter() {
-            if latest.contact.is_some_and(|contact| !names.contains_key(&contact) && asked.insert(contact)) {
-                events.push(latest.event_id.clone());
-            }
-        }
-        for event in archived_payloads(service, &at.workspace, events).await {
-            add(&mut names, &event);
+    let unnamed = rows.iter().filter(|row| row.latest.contact.is_some_and(|contact| !names.contains_key(&contact)));
+    if sources == Sources::StoreAndArchive
+        && let Some(latest_ms) = unnamed.map(|row| row.latest.at.0).max()
+        && service.logs_payloads(&at.workspace).await?
+    {
+        for logged in archived_until(service, &at.workspace, latest_ms).await {
+            add(&mut names, &logged.event);
         }
     }
     for row in rows {
@@ -166,14 +164,17 @@ pub async fn complete(
     Ok(())
 }
 
-/// Those of the events whose payloads the archive returns in time. One that it does not return only leaves a name out.
-async fn archived_payloads(service: &Service, workspace: &WorkspaceId, events: Vec<EventId>) -> Vec<QueuedEvent> {
-    let history = service.history(workspace);
-    let read = async |event: EventId| history.logged_event(&event).await.ok().flatten();
-    // One at a time, so that the workspace's other reads of the archive do not wait.
-    let in_time = stream::iter(events).then(read).take_until(sleep(ARCHIVE_TIME_MAX));
-    let found: Vec<_> = in_time.collect().await;
-    found.into_iter().flatten().map(|logged| logged.event).collect()
+/// The workspace's last events up to a time, with their payloads. Most events are sent as they arrive, so these are the events
+/// of the attempts before that time. A read that fails only leaves names out.
+///
+/// Rejected: looking each event up by its id, which opens every file of the archive.
+async fn archived_until(service: &Service, workspace: &WorkspaceId, at_ms: u64) -> Vec<event_log::LoggedEvent> {
+    let query =
+        EventQuery { until_ms: Some(at_ms + 1), with_payloads: true, limit: ARCHIVED_EVENTS, ..EventQuery::default() };
+    match timeout(ARCHIVE_TIME_MAX, service.history(workspace).events(&query)).await {
+        Ok(Ok(page)) => page.rows,
+        _ => Vec::new(),
+    }
 }
 
 async fn locate(
