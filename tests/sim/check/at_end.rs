@@ -45,7 +45,10 @@ pub fn check_order(model: &Model, endpoint: &str, problems: &mut Problems) {
             continue;
         }
         for (earlier_key, earlier) in &endpoint.deliveries {
-            let has_same_contact = model.events[&earlier_key.0].contact == model.events[&later_key.0].contact;
+            // A tombstone has no contact, so a change of lanes can move it away from the contact's later events.
+            let is_tombstone = earlier.was_erased && earlier.state == DeliveryState::Skipped;
+            let has_same_contact =
+                !is_tombstone && model.events[&earlier_key.0].contact == model.events[&later_key.0].contact;
             let batches = later.followed.iter().filter(|(_, ahead)| !ahead.contains(earlier_key));
             let mut requests = batches.map(|(at, _)| *at).chain(later.first_request);
             let is_finished = requests.all(|request| earlier.finished.is_some_and(|finished| finished < request));
