@@ -98,7 +98,7 @@ async fn lose_power(aof: Aof, durability: &str, unsynced: u64) -> usize {
     let synced = async || redis.synced_aof_bytes() >= written;
     until("the endpoints are on disk", TIMEOUT, synced).await;
     // If no unsynced data are required, publishing only has to continue until the failure.
-    let pause = if unsynced > 0 { ms(20) } else { ms(200) };
+    let pause = if unsynced > 0 { ms(100) } else { ms(200) };
     let plan = TrafficPlan { filler: 1 << 10, pause, ..TrafficPlan::new(LANES.len(), sized(600, 6_000)) };
     let traffic = Traffic::start(rabbit.url(), plan);
     receiver.wait_for(60, TIMEOUT).await;
