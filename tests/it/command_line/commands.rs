@@ -160,8 +160,8 @@ async fn topology_declares_the_exchanges_and_queues_and_check_only_compares_them
     assert_eq!(run(&["topology", "--check"], &[from_file]).await.0, 0);
     assert_eq!(run(&["publish"], &[from_file]).await.0, 0);
     assert_eq!(run(&["topology", "--check"], &[from_file, amqp]).await.0, 2, "both are set");
-    let wrong_login = [amqp, ("RECADERO_AMQP_USERNAME", "guest"), ("RECADERO_AMQP_PASSWORD", "mistyped")];
-    let (status, printed) = run(&["topology"], &wrong_login).await;
+    let wrong_login = rabbit.url().replace(":guest@", ":mistyped@");
+    let (status, printed) = run(&["topology"], &[("RECADERO_AMQP_URL", &wrong_login)]).await;
     assert!(status == 1 && printed.contains("RECADERO_AMQP_PASSWORD"), "{status}: {printed}");
     let (status, printed) = run(&["topology", "--check", "--amqp-queues", "2"], &[amqp]).await;
     assert!(status == 1 && printed.contains("recadero.events.0"), "{status}: {printed}");

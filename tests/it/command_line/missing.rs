@@ -40,7 +40,10 @@ async fn serve_starts_with_the_same_warnings_as_doctor_prints() {
     service.call("POST", "/v1/workspaces/acme/endpoints", json!({"url": receiver.url(), "events": ["*"]})).await;
     let process = service.start_another(&variables).await;
     until("the workspaces are checked", TIMEOUT, async || process.log().contains("no address or channel")).await;
-    let (status, warnings) = doctor("warning", &with_servers(&service.redis, &service.rabbit, &variables)).await;
+    let variables = with_servers(&service.redis, &service.rabbit, &variables);
+    // A role counts as failing until its process has reported that it works.
+    until("doctor finds no problem", TIMEOUT, async || doctor("problem", &variables).await == (0, Vec::new())).await;
+    let (status, warnings) = doctor("warning", &variables).await;
     assert_eq!(status, 0, "{warnings:?}");
     let beginnings = [
         "RECADERO_PUBLIC_URL ends in /console",
