@@ -91,7 +91,8 @@ class Repair(Files):
         damaged = complete + b"*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET\r\n$3\r\ncut\r\n$1\r\n1\r\n"
         file.write_bytes(damaged)
         # The limit leaves room for the manifest, but not for the copy.
-        full = subprocess.run(["prlimit", f"--fsize={len(complete)}", REPAIR, self.directory], capture_output=True, text=True)
+        limited = ["prlimit", f"--fsize={len(complete)}", REPAIR, self.directory]
+        full = subprocess.run(limited, capture_output=True, text=True)
         self.assertIn("nothing is repaired", full.stderr)
         self.assertEqual((file.read_bytes(), list(self.directory.glob("*.damaged-*"))), (damaged, []))
         self.repair()
