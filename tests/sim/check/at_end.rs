@@ -46,7 +46,9 @@ pub fn check_order(model: &Model, endpoint: &str, problems: &mut Problems) {
         }
         for (earlier_key, earlier) in &endpoint.deliveries {
             // A tombstone has no contact, so a change of lanes can move it away from the contact's later events.
-            let is_tombstone = earlier.was_erased && earlier.state == DeliveryState::Skipped;
+            // A restore checks the order too, when the tombstone may still wait.
+            let is_tombstone =
+                earlier.was_erased && matches!(earlier.state, DeliveryState::Pending | DeliveryState::Skipped);
             let has_same_contact =
                 !is_tombstone && model.events[&earlier_key.0].contact == model.events[&later_key.0].contact;
             let batches = later.followed.iter().filter(|(_, ahead)| !ahead.contains(earlier_key));
