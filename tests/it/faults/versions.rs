@@ -32,6 +32,10 @@ fn binary(name: &str) -> Option<PathBuf> {
     std::env::var_os(name).map(PathBuf::from)
 }
 
+async fn stored_format(redis: &Redis) -> u64 {
+    redis::from_redis_value(redis.cli(&["HGET", "recadero:meta", "schema"]).await).unwrap()
+}
+
 /// Waits until all events have arrived. Events are published almost as fast as a lane delivers them, so the backlog that
 /// builds up while killed processes have the leases can take longer than [`TIMEOUT`].
 async fn wait_while_events_arrive(ledger: &Ledger, receiver: &Receiver) {
@@ -115,9 +119,7 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
         processes.push(Process::serve_with_program(&old, &variables).await);
     }
     create_endpoints(&processes[0], &receiver, &LANES).await;
-    let format =
-        async || redis::from_redis_value::<u64>(redis.cli(&["HGET", "recadero:meta", "schema"]).await).unwrap();
-    let old_format = format().await;
+    let old_format = stored_format(&redis).await;
     let troubled = TroubledEndpoint::create(&processes[0], old_format >= 4).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(200), ..TrafficPlan::endless(LANES.len()) });
 
@@ -131,10 +133,10 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
         assert_eq!(processes.remove(0).term(TIMEOUT).await, 0);
         change_and_read(&processes[1], &processes[0], step).await;
         until("the new process delivers events", TIMEOUT, async || delivered(&processes[1]).await >= 200.0).await;
-        assert_eq!(format().await, old_format);
+        assert_eq!(stored_format(&redis).await, old_format);
     }
     let (status, output) = run(&["migrate"], &variables).await;
-    assert_eq!((status, format().await), (0, FORMAT_NEWEST), "{output}");
+    assert_eq!((status, stored_format(&redis).await), (0, FORMAT_NEWEST), "{output}");
     let before = receiver.requests().len();
     change_and_read(&processes[1], &processes[0], 6).await;
     until("events are delivered in the newest format", TIMEOUT, async || receiver.requests().len() >= before + 1_000)

@@ -114,7 +114,7 @@ async fn two_releases_share_an_archive_until_the_migration() {
         Process::serve_with_program(program, &installation.variables()).await
     };
     let mut apis = vec![serve(&old, "api,router").await];
-    let format: u64 = redis::from_redis_value(redis.cli(&["HGET", "recadero:meta", "schema"]).await).unwrap();
+    let format = super::stored_format(&redis).await;
     if format < FORMAT_EVENT_LOG {
         println!("skipped: the release of format {format} has no event log");
         return;
