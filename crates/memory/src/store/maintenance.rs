@@ -44,10 +44,11 @@ impl MaintenanceStore for MemoryStore {
             for endpoint in workspace.endpoints.values_mut() {
                 step.has_shortened_waits |= endpoint.shorten_waits(&mut operation);
                 endpoint.forget_later_times(&mut workspace.error_quota, now_ms);
+                // If expiry ends a lane generation, the lanes of the next one must already wait for the prober.
+                endpoint.resume_recovery(&mut operation);
                 if may_expire {
                     expire(endpoint, retention, &mut operation);
                 }
-                endpoint.resume_recovery(&mut operation);
                 maintain_endpoint(endpoint, retention, &operation);
                 endpoint.warn_of_filling(&mut operation);
                 endpoint.measure_progress(now_ms);

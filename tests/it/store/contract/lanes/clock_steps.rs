@@ -25,6 +25,7 @@ promises! {
     a_jump_ahead_suspends_expiry_for_an_hour,
     after_a_jump_and_its_correction_nothing_is_lost_and_ids_are_forgotten_in_time,
     a_recovery_that_a_jump_has_ended_continues_after_the_correction,
+    only_one_lane_probes_if_a_generation_expires_as_a_recovery_continues,
 }
 
 const HOUR_MS: i64 = 3_600_000;
@@ -211,6 +212,28 @@ async fn a_recovery_that_a_jump_has_ended_continues_after_the_correction(open: &
     assert_eq!(fixture.run_maintenance().await.ready, [lane("ep_a")]);
     fixture.advance(5 * MINUTE);
     assert!(fixture.deliver(&fixture.lease(&lane("ep_a")).await).await.recovered);
+}
+
+async fn only_one_lane_probes_if_a_generation_expires_as_a_recovery_continues(open: &Open) {
+    let quota = Quota { limit: 0, ..Policy::default().quota };
+    let limits = Limits { backlog_age: 20 * MINUTE, ..Limits::default() };
+    let policy = Policy { recovery: vec![5 * MINUTE], quota, limits, ..Policy::default() };
+    let fixture = with_config(open, policy, Config { recover: true, ..endpoint_config(1, 1) }).await;
+    fixture.publish(&["1"]).await;
+    assert!(fixture.fail(&fixture.lease(&lane("ep_a")).await).await.disabled);
+    let two_lanes = Config { recover: true, ..endpoint_config(2, 2) };
+    fixture.store.put_endpoint(&ws("w"), &ep("ep_a"), &two_lanes).await.expect("put_endpoint");
+    fixture.advance(10 * MINUTE);
+    fixture.publish_for_contact("2", 0).await;
+    fixture.publish_for_contact("3", 1).await;
+    fixture.clock.step(FOUR_DAYS_MS);
+    fixture.fail(&fixture.lease(&lane("ep_a")).await).await;
+    assert_eq!(fixture.endpoint("ep_a").await.health.probe, None);
+    fixture.clock.step(-FOUR_DAYS_MS);
+
+    fixture.advance(10 * MINUTE);
+    assert_eq!(fixture.run_maintenance().await.ready, [lane_of("w", "ep_a", 2, 0)]);
+    assert_eq!(fixture.dropped_ids("ep_a").await, ["1"]);
 }
 
 async fn a_minute_that_repeats_has_a_new_notice_of_its_drops(open: &Open) {
