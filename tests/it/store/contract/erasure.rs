@@ -12,7 +12,7 @@ use recadero_core::settings::subscription::SkipReason;
 use crate::fixtures::workspace_on;
 use crate::store::backends::Open;
 use crate::store::store_fixture::{
-    HOUR, SECOND, StoreFixture, contact, ep, erase_contact, ev, expect_next, failed, lane, ws,
+    HOUR, LEASE, SECOND, StoreFixture, contact, ep, erase_contact, ev, expect_next, failed, lane, ws,
 };
 
 promises! {
@@ -21,6 +21,7 @@ promises! {
     an_attempt_of_an_erased_event_ends_without_its_contact_after_the_endpoint_was_disabled,
     events_that_a_worker_may_have_read_ahead_are_not_sent,
     erased_events_are_not_sent_although_the_lane_was_held_during_its_attempt,
+    a_held_lane_that_is_released_just_as_its_lease_ends_is_not_continued,
     a_lane_does_not_wait_to_retry_an_erased_event,
     an_erased_event_is_neither_retried_nor_kept_for_resending,
     payloads_dropped_events_and_log_rows_of_the_contact_are_erased,
@@ -154,6 +155,17 @@ async fn erased_events_are_not_sent_although_the_lane_was_held_during_its_attemp
         assert!(next.event.is_erased() && next.event.contact.is_none(), "{:?}", next.event);
         assert!(!has_payload(&fixture, "3").await);
     }
+}
+
+async fn a_held_lane_that_is_released_just_as_its_lease_ends_is_not_continued(open: &Open) {
+    let fixture = fixture_with_events(open, &[OTHER, OTHER]).await;
+    let lease = fixture.lease(&lane("ep_a")).await;
+    fixture.disable("ep_a").await;
+    assert!(matches!(fixture.claim_as(&lane("ep_a"), lease.token).await, Claim::Held));
+    fixture.advance(LEASE);
+    fixture.enable("ep_a").await;
+    let result = fixture.deliver(&lease).await;
+    assert!(matches!(result.next_step, NextStep::Ready), "{result:?}");
 }
 
 async fn a_lane_does_not_wait_to_retry_an_erased_event(open: &Open) {

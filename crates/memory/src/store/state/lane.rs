@@ -243,7 +243,11 @@ impl Lane {
         }
     }
 
+    /// Ends the lease, so that no later due time passes for its end. The token can still commit.
     pub fn hold(&mut self, now_ms: u64) {
+        if let Some(lease) = &mut self.lease {
+            lease.end_ms = 0;
+        }
         (self.due_ms, self.held_since_ms, self.has_token) = (None, now_ms, false);
     }
 
