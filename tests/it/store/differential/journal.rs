@@ -105,6 +105,9 @@ impl Parts {
             }
             JournalOp::Trim(partition, position) => {
                 let Some(part) = self.0.lock().unwrap().get(partition).cloned() else { return String::new() };
+                if !is_trim_defined(store, *partition, &part).await {
+                    return String::new();
+                }
                 journal.trim_journal(*partition, &part, *position).await.expect("trim_journal");
                 journal.note_expired(*partition, part.until_ms).await.expect("note_expired");
                 status(store, *partition).await
@@ -148,6 +151,18 @@ impl Parts {
             }
         }
     }
+}
+
+/// Whether both stores must remove the same records when they trim this part.
+///
+/// If a workspace was cut since the part was read, a trim goes by time: it removes the first records that are older
+/// than the part's last one, but no more than the part had. After a step back of the clock, these can include records
+/// behind the part. The stores may then stop at different ones, because a cut can leave more empty records in one.
+async fn is_trim_defined(store: &dyn Store, partition: Partition, part: &JournalPart) -> bool {
+    let slice = store.journal().unwrap().read_journal_from(partition, None).await.expect("read_journal_from");
+    let times: Vec<u64> = part.records.iter().map(|(at_ms, _)| *at_ms).collect();
+    let mut earlier = slice.records.iter().take_while(|(at_ms, _)| Some(at_ms) < times.last());
+    slice.start.cuts == part.end.cuts || earlier.all(|(at_ms, _)| times.contains(at_ms))
 }
 
 async fn status(store: &dyn Store, partition: Partition) -> String {
