@@ -37,6 +37,10 @@ use super::profile::Profile;
 use crate::fixtures::client_certificate;
 use crate::store::backends::{ALL_PARTITIONS, PARTITIONS};
 
+/// What is added to a commit's `seq` to make it wrong. No lane reaches that event during a run. Otherwise a repeat of
+/// the commit could finish a later event with the `body_bytes` of an earlier one, which no worker does.
+const WRONG_SEQ_OFFSET: u64 = 1_000_000;
+
 /// The number of leases, commits, lanes and notices that later operations can use.
 const REMEMBERED: usize = 12;
 
@@ -655,7 +659,7 @@ impl Generator {
         Commit {
             lane: lease.lane.clone(),
             token: Token(lease.token.0.wrapping_add(wrong(&mut self.random).into())),
-            seq: lease.seq + u64::from(seq),
+            seq: lease.seq + u64::from(seq) * WRONG_SEQ_OFFSET,
             retry_cycle: lease.retry_cycle + round,
             attempt: lease.attempt + wrong(&mut self.random),
             enable_epoch: lease.enable_epoch,
