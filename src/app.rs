@@ -20,7 +20,7 @@ use recadero_delivery::announce::Announcer;
 use recadero_delivery::members::Members;
 use recadero_intake::intake_health::IntakeHealth;
 use recadero_intake::router::Router;
-use recadero_intake::{queue_monitor, router};
+use recadero_intake::{first_workspace, queue_monitor, router};
 use recadero_notify::outcome::OutcomeChannel;
 use recadero_notify::share::{Share, may_follow_deliverers};
 use recadero_notify::{NotificationChannel, NotificationChannels};
@@ -74,8 +74,8 @@ pub struct Options {
     pub policy: Arc<Policy>,
     /// The accepted event types.
     pub event_types: Arc<EventTypes>,
-    /// Maximum number of unacknowledged events per queue.
-    pub prefetch: u16,
+    /// Maximum number of unacknowledged events per queue, unless it has its default.
+    pub prefetch: Option<u16>,
     /// [`router::WHOLE_LANES_MAX`]. The simulation lowers it, because it has few endpoints.
     pub whole_lanes_max: usize,
     /// Maximum size of an event's body.
@@ -163,10 +163,8 @@ async fn run_round(
         let (broker, telemetry) = (components.broker.clone(), components.telemetry.clone());
         tasks.spawn(queue_monitor::run(broker, intake_health.clone(), telemetry, stop.clone()));
         if routes {
-            for queue in 0..queues {
-                let router = router(queue, options, components, announcer.clone());
-                tasks.spawn(router.with_intake_health(intake_health.clone()).run(stop.clone()));
-            }
+            let routers = (0..queues).map(|queue| router(queue, options, components, announcer.clone())).collect();
+            tasks.spawn(start_routers(routers, components.clone(), intake_health, tasks.clone(), stop.clone()));
         } else {
             let reason = Some(IntakeStop::StoreLost);
             components.telemetry.emit(&TelemetryEvent::Intake { is_running: false, reason, detail: None });
@@ -227,6 +225,21 @@ async fn run_round(
         biased;
         () = background.wait() => {}
         _ = deadline => tracing::warn!("background tasks did not stop within the shutdown grace period; aborting"),
+    }
+}
+
+/// Starts the routers once the store has a workspace.
+async fn start_routers(
+    routers: Vec<Router>,
+    components: Components,
+    intake_health: Arc<IntakeHealth>,
+    tasks: TaskTracker,
+    stop: CancellationToken,
+) {
+    let Components { store, broker, telemetry, .. } = components;
+    stop.run_until_cancelled(first_workspace::wait(&*store, &*broker, &intake_health, &telemetry)).await;
+    for router in routers {
+        tasks.spawn(router.with_intake_health(intake_health.clone()).run(stop.clone()));
     }
 }
 

@@ -20,6 +20,7 @@ mod output;
 mod progress;
 pub mod publish;
 mod rejected;
+mod safeguards;
 mod scripts;
 pub mod serve;
 mod tokens;
@@ -158,8 +159,14 @@ pub fn main() -> ExitCode {
     })
 }
 
-/// Converts a command's result to an exit status. Prints an error as one line on stderr.
+/// Converts a command's result to an exit status. Prints an error on stderr, as one line unless it is a list.
 pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
+    if let Err(error) = &result
+        && let Some(missing) = error.downcast_ref::<safeguards::MissingSafeguards>()
+    {
+        eprintln!("recadero: {missing}");
+        return ExitCode::from(command::EXIT_USAGE);
+    }
     command::exit_code(result, |error| error.is::<ConfigError>() || error.is::<InvalidConfiguration>())
 }
 

@@ -62,14 +62,16 @@ const RETRY_DELAYS_MAX: usize = 16;
 pub struct Settings {
     /// The parts of the service that this process runs.
     pub roles: Roles,
+    /// What the service may start without.
+    pub run_without: Vec<Safeguard>,
     /// RabbitMQ.
     pub amqp: Amqp,
     /// The exchanges of other services whose messages become events.
     pub sources: Sources,
     /// Whether to declare missing exchanges and queues instead of only checking them.
     pub declare: bool,
-    /// The maximum number of unacknowledged events per router.
-    pub prefetch: u16,
+    /// The maximum number of unacknowledged events per queue, unless it has its default.
+    pub prefetch: Option<u16>,
     /// Redis.
     pub store: StoreSettings,
     /// Where the archive is, if there is one. Its rules are in the policy.
@@ -109,6 +111,21 @@ pub struct Settings {
     pub log: Log,
     /// Traces, unless they are off.
     pub tracing: Option<TracingSettings>,
+}
+
+recadero_core::names! {
+    /// What keeps data safe, and can be waived with `RECADERO_RUN_WITHOUT`.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub enum Safeguard {
+        /// An archive.
+        Archive = "archive",
+        /// An encryption key.
+        Encryption = "encryption",
+        /// A mail server.
+        Mail = "mail",
+        /// A known limit of Redis's memory.
+        MemoryLimit = "memory-limit",
+    }
 }
 
 /// Settings for RabbitMQ.
@@ -187,6 +204,7 @@ impl ServeOptions {
         let sources = sources_file::read(options.intake.sources.sources_file.as_deref(), &amqp.topology)?;
         let settings = Settings {
             roles,
+            run_without: options.process.run_without,
             amqp,
             declare: options.intake.declare,
             prefetch: options.intake.amqp_prefetch,

@@ -295,7 +295,7 @@ fn app_options(timing: &Timing) -> app::Options {
         partitions: PARTITIONS,
         policy: Arc::new(timing.policy.clone()),
         event_types: Arc::new(EventTypes::new([])),
-        prefetch: 512,
+        prefetch: None,
         whole_lanes_max: WHOLE_LANES_MAX,
         event_bytes_max: EVENT_BYTES_MAX,
         inflight_max: 64,

@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use recadero_core::clock::Clock;
 use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::security::renewal::Renewal;
 use recadero_redis::RedisStore;
 use url::Url;
 
-use super::missing;
 use super::serve::{TAKES_ALL_OPTIONS, hide_unless_own_or_server};
 use super::serve::{startup, store_options};
 use super::unknown_variables::{UnknownVariable, unknown_variables};
+use super::{missing, safeguards};
 use crate::config::{ConfigError, ServeOptions, Settings};
 use crate::input::flags;
 
@@ -38,7 +39,7 @@ const PLACEHOLDERS: [(&str, &str); 2] =
 /// Prints one line for each finding, with what to do. The exit status is 0 if there are no problems, 1 if there are, and 2
 /// if the configuration is invalid. Warnings do not count.
 ///
-/// A finding is `ok`, `skipped`, `warning` or `problem`. A role that works in no process is a problem, or a warning for
+/// A finding is `ok`, `skipped`, `warning` or `problem`. What `serve` does not start without is a problem. A role that works in no process is a problem, or a warning for
 /// the notifier. If no process runs at all, the roles are not checked. A length limit on a queue is a problem, or a
 /// warning if the queue uses `reject-publish`.
 #[derive(clap::Args, Clone)]
@@ -138,6 +139,7 @@ fn describe_configuration(options: &ServeOptions, settings: &mut Settings) -> Ve
     }
     let limit = startup::apply_descriptor_limit(settings);
     findings.extend(limit.shortage(settings).map(|shortage| configuration(Severity::Warning, shortage)));
+    findings.extend(safeguards::in_options(settings));
     findings.extend(missing::in_options(settings));
     if findings.is_empty() {
         findings.push(configuration(Severity::Ok, format!("valid for the roles {}", settings.roles.name())));
@@ -166,8 +168,9 @@ async fn check_servers(options: &Options, settings: &Settings, invalid: &[Config
     let redis = async {
         if is_valid("redis-") {
             let inspected = recadero_redis::inspect(store_options(&settings.store, &settings.policy), &clock);
-            let (findings, workspaces) = tokio::join!(inspected, check_workspaces(settings));
-            findings.into_iter().chain(workspaces).collect()
+            let (findings, safeguards, workspaces) =
+                tokio::join!(inspected, check_safeguards(settings), check_workspaces(settings));
+            findings.into_iter().chain(safeguards).chain(workspaces).collect()
         } else {
             Vec::new()
         }
@@ -178,6 +181,13 @@ async fn check_servers(options: &Options, settings: &Settings, invalid: &[Config
     let archive = archive::check(settings, is_valid("redis-"));
     let (rabbitmq, redis, archive, smtp, dns, egress) = tokio::join!(rabbitmq, redis, archive, smtp, dns, egress);
     rabbitmq.into_iter().chain(redis).chain(archive).chain(smtp).chain([dns, egress]).collect()
+}
+
+/// Other checks report why Redis cannot be asked.
+async fn check_safeguards(settings: &Settings) -> Vec<Finding> {
+    let options = store_options(&settings.store, &settings.policy);
+    let missing = recadero_redis::missing_settings(&options, Renewal::default()).await;
+    safeguards::in_redis(missing.unwrap_or_default(), settings)
 }
 
 /// Other checks report why Redis cannot be read.

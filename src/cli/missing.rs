@@ -1,7 +1,5 @@
-//! What an installation lacks for production. `serve` logs these warnings at its start, and `doctor` prints them. None of
-//! them stops the service.
-//!
-//! The store has the checks of Redis's own settings: see [`RedisStore::missing_settings`].
+//! What an installation lacks for production, although no data is at risk. `serve` logs these warnings at its start, and
+//! `doctor` prints them. [`safeguards`](super::safeguards) has what stops the service.
 
 use std::sync::Arc;
 
@@ -13,7 +11,7 @@ use recadero_core::store::seek::Seek;
 use recadero_core::store::{OutboxStore, QueryStore, StoreError};
 use recadero_redis::RedisStore;
 
-use crate::config::Settings;
+use crate::config::{Settings, environment};
 
 /// The number of workspaces that are checked. A platform that sets no addresses shows in the first ones.
 const WORKSPACES_MAX: usize = 500;
@@ -31,7 +29,7 @@ struct Check {
     warning: &'static str,
 }
 
-const CHECKS: [Check; 4] = [
+const CHECKS: [Check; 3] = [
     Check {
         fails: |settings| settings.public_url.is_none() && (settings.roles.api || settings.mail.is_some()),
         warning: "RECADERO_PUBLIC_URL is not set: console_url is relative, e-mails have no links, cookies are not secure; \
@@ -48,17 +46,25 @@ const CHECKS: [Check; 4] = [
         fails: |settings| settings.roles.api && settings.token_keys.is_empty(),
         warning: "RECADERO_TOKEN_KEYS is not set: customers cannot open the console; set it to a key (openssl rand -hex 32)",
     },
-    Check {
-        fails: |settings| settings.roles.notifier && settings.mail.is_none(),
-        warning: "RECADERO_SMTP_URL is not set: customers get no e-mail when an endpoint is disabled; set it and \
-                  RECADERO_MAIL_FROM",
-    },
 ];
 
 /// The warnings about the options.
 pub fn in_options(settings: &Settings) -> Vec<Finding> {
     let failed = CHECKS.iter().filter(|check| (check.fails)(settings));
-    failed.map(|check| Finding::new(Severity::Warning, "configuration", check.warning)).collect()
+    let warnings = failed.map(|check| check.warning.to_owned()).chain(unused_proxy(settings));
+    warnings.map(|warning| Finding::new(Severity::Warning, "configuration", warning)).collect()
+}
+
+/// Deliveries ignore the variable, because a proxy that resolves names itself would bypass the guard against private addresses.
+fn unused_proxy(settings: &Settings) -> Option<String> {
+    if settings.egress.proxy.is_some() {
+        return None;
+    }
+    let variable = environment::https_proxy()?;
+    Some(format!(
+        "{variable} is set, but deliveries do not use it: if receivers can only be reached through that proxy, their \
+         deliveries fail; set RECADERO_EGRESS_PROXY to it"
+    ))
 }
 
 /// A warning if workspaces have endpoints, and nobody who gets their notices. What cannot be read is left out, because
@@ -101,16 +107,13 @@ pub fn log_options(settings: &Settings) {
     in_options(settings).iter().for_each(log);
 }
 
-/// Logs the warnings about Redis and, in a notifier, about the workspaces. The start does not wait for them.
-pub fn log_store(store: Arc<RedisStore>, settings: &Settings) {
-    let is_notifier = settings.roles.notifier;
+/// In a notifier, logs the warning about the workspaces. The start does not wait for it.
+pub fn log_workspaces(store: Arc<RedisStore>, settings: &Settings) {
+    if !settings.roles.notifier {
+        return;
+    }
     let plans = settings.policy.plans.clone();
-    tokio::spawn(async move {
-        store.missing_settings().await.unwrap_or_default().iter().for_each(log);
-        if is_notifier && let Some(warning) = in_workspaces(&store, &plans).await {
-            log(&warning);
-        }
-    });
+    tokio::spawn(async move { in_workspaces(&store, &plans).await.iter().for_each(log) });
 }
 
 fn log(warning: &Finding) {

@@ -21,6 +21,7 @@ use recadero_api::{AdminTokens, WorkspaceTokens, serve};
 use recadero_core::backoff::Backoff;
 use recadero_core::broker::Broker;
 use recadero_core::clock::Clock;
+use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::publisher::Publisher;
 use recadero_core::rejects::RejectedMessages;
@@ -37,7 +38,7 @@ use recadero_notify::NotificationChannel;
 use recadero_notify::mail::EmailWriter;
 use recadero_notify::smtp::EmailChannel;
 use recadero_notify::urls::UrlChannel;
-use recadero_redis::RedisStore;
+use recadero_redis::{MissingSettings, RedisStore};
 use recadero_sender::dns::system::SystemLookup;
 use recadero_sender::{HttpOptions, HttpSender};
 use recadero_telemetry::event_schemas::SchemaChecks;
@@ -46,7 +47,6 @@ use recadero_telemetry::ignored_types::IgnoredTypes;
 use recadero_telemetry::log;
 use recadero_telemetry::log::LogSink;
 use recadero_telemetry::metrics::Metrics;
-use recadero_telemetry::no_workspaces::UnmatchedEvents;
 use recadero_telemetry::otlp::OtlpTraces;
 use recadero_telemetry::working_roles::WorkingRoles;
 use tokio::net::TcpListener;
@@ -54,6 +54,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::api_threads::ApiThreads;
 use super::missing;
+use super::safeguards::{self, MissingSafeguards};
 use crate::app::{self, Components};
 use crate::command::stop_on_signals_with;
 use crate::config::{ConfigError, Mail, ServeOptions, Settings, StoreSettings, open_archive};
@@ -75,7 +76,11 @@ const TRACES_GRACE: Duration = Duration::from_secs(2);
 ///
 /// SIGTERM or Ctrl-C stops the service after the attempts in progress are finished; a second signal ends it at once.
 ///
-/// An invalid option ends the process with status 2, and so does a storage format in Redis that it does not support.
+/// It needs an archive, an encryption key, a mail server, a memory limit of Redis, and an append-only file or a replica.
+/// `--run-without` and `--durability memory` waive them. If one is missing, the process ends with status 2, and changes
+/// nothing. So it does for an invalid option, and for a storage format that it does not support.
+///
+/// Until the store has its first workspace, events wait in RabbitMQ.
 #[derive(clap::Args, Clone)]
 #[command(mut_args = hide_unless_first, after_help = MORE, after_long_help = "")]
 pub struct Options {
@@ -84,7 +89,7 @@ pub struct Options {
 }
 
 /// The options of a first start. `-h` shows only these.
-const FIRST_OPTIONS: [&str; 12] = [
+const FIRST_OPTIONS: [&str; 15] = [
     "amqp-url",
     "redis-url",
     "http-addr",
@@ -97,6 +102,9 @@ const FIRST_OPTIONS: [&str; 12] = [
     "allow-nets",
     "smtp-url",
     "mail-from",
+    "archive-url",
+    "encryption-keys",
+    "run-without",
 ];
 
 const MORE: &str = "These are the options of a first start. `recadero serve --help` has all of them.";
@@ -166,11 +174,9 @@ async fn run_service(
             tracing::info!(signal, attempts, grace, "stopping; finishing attempts in progress");
         }
     })?;
-    let unmatched = Arc::new(UnmatchedEvents::default());
     let working = Arc::new(WorkingRoles::new(settings.roles, health.clone(), Clock::system()));
     let (log, ignored) = (Arc::new(LogSink::default()), Arc::new(IgnoredTypes::default()));
-    let sinks: [Arc<dyn Sink>; 6] =
-        [metrics.clone(), health.clone(), log, unmatched.clone(), ignored.clone(), working.clone()];
+    let sinks: [Arc<dyn Sink>; 5] = [metrics.clone(), health.clone(), log, ignored.clone(), working.clone()];
     let mut telemetry = Telemetry::new(sinks.clone());
     if let Some(checks) = SchemaChecks::start(&settings.event_types, telemetry.clone())? {
         telemetry = Telemetry::new(sinks.into_iter().chain([Arc::new(checks) as Arc<dyn Sink>]));
@@ -194,9 +200,8 @@ async fn run_service(
 
     let result = match connect_store(options, &settings, &telemetry, &stop).await? {
         Some(store) => {
-            missing::log_store(store.clone(), &settings);
+            missing::log_workspaces(store.clone(), &settings);
             store.report_roles(move || working.current());
-            tokio::spawn(unmatched.watch(store.clone(), telemetry.clone()));
             tokio::spawn(ignored.write(store.clone(), Clock::system()));
             let components = build_components(options, &settings, store.clone(), telemetry)?;
             let service = serve_components(&settings, name, components, http_listener, &health, stop);
@@ -304,7 +309,13 @@ async fn connect_store(
     let options = store_options(&settings.store, &settings.policy);
     let mut backoff = Backoff::new(CONNECT_DELAY, CONNECT_DELAY_MAX);
     loop {
-        let store = open_store(options.clone(), renewal.clone(), telemetry.clone());
+        let checking = recadero_redis::missing_settings(&options, renewal.clone());
+        let Some(checked) = stop.run_until_cancelled(checking).await else { return Ok(None) };
+        require_safeguards(settings, &checked)?;
+        let store = async {
+            checked?;
+            open_store(options.clone(), renewal.clone(), telemetry.clone()).await
+        };
         match stop.run_until_cancelled(store).await {
             None => return Ok(None),
             // The store's first heartbeat reports the connection.
@@ -318,6 +329,24 @@ async fn connect_store(
             return Ok(None);
         }
     }
+}
+
+/// Fails with all that is missing. What the options lack is reported even if Redis cannot be asked.
+fn require_safeguards(
+    settings: &Settings,
+    in_redis: &Result<MissingSettings, StoreError>,
+) -> Result<(), MissingSafeguards> {
+    let mut missing = safeguards::in_options(settings);
+    match in_redis {
+        Ok(in_redis) => missing.extend(safeguards::in_redis(in_redis.clone(), settings)),
+        Err(_) if missing.is_empty() => {}
+        Err(error) => {
+            let text =
+                format!("The memory limit of Redis, and its append-only file or replica, were not checked: {error}");
+            missing.push(Finding::new(Severity::Skipped, "redis", text));
+        }
+    }
+    if missing.is_empty() { Ok(()) } else { Err(MissingSafeguards(missing)) }
 }
 
 /// A store that refuses its options is an error of the configuration.

@@ -77,6 +77,12 @@ pub fn ignored_proxies() -> Vec<ConfigError> {
     names.filter(is_invalid).map(|option| ConfigError { option, problem: problem.to_owned() }).collect()
 }
 
+/// The variable that names a proxy for other programs' HTTPS requests, if one is set. Deliveries do not use it.
+pub fn https_proxy() -> Option<&'static str> {
+    let is_set = |name: &&str| env::var_os(name).is_some_and(|url| !url.is_empty());
+    ["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"].into_iter().find(is_set)
+}
+
 /// The certificates of `RECADERO_CA_FILE`, for commands that have no flag for it.
 pub fn extra_roots() -> Result<Option<Vec<u8>>, ConfigError> {
     const NAME: &str = "RECADERO_CA_FILE";

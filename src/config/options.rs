@@ -28,7 +28,7 @@ use url::Url;
 use super::archive::ArchiveOptions;
 use super::event_types_file::EventTypesFile;
 use super::parse::{choice, count, duration, duration_or_off, size};
-use super::{check, event_types_file, preset, signature};
+use super::{Safeguard, check, event_types_file, preset, signature};
 
 const MS: Duration = Duration::from_millis(1);
 const HOUR: Duration = Duration::from_secs(60 * 60);
@@ -75,6 +75,16 @@ pub struct Process {
     #[arg(default_value = "router,deliverer,api,notifier", value_delimiter = ',')]
     #[arg(value_parser = ["router", "deliverer", "api", "notifier"])]
     pub roles: Vec<String>,
+    /// What `serve` may start without, although that puts data at risk: archive, encryption, mail, memory-limit
+    ///
+    /// Without this option, `serve` needs RECADERO_ARCHIVE_URL, RECADERO_ENCRYPTION_KEYS, RECADERO_SMTP_URL for the role
+    /// notifier, and `maxmemory` or RECADERO_REDIS_MAX_MEMORY. Naming something that is present has no effect.
+    #[arg(long, env = "RECADERO_RUN_WITHOUT", value_name = "LIST", value_delimiter = ',')]
+    #[arg(value_parser = choice(&[
+        ("archive", Safeguard::Archive), ("encryption", Safeguard::Encryption),
+        ("mail", Safeguard::Mail), ("memory-limit", Safeguard::MemoryLimit),
+    ]))]
+    pub run_without: Vec<Safeguard>,
     /// Time to finish attempts after SIGTERM
     #[arg(long, env = "RECADERO_SHUTDOWN_GRACE", value_name = "DURATION")]
     #[arg(default_value = "20s", value_parser = duration(Duration::ZERO..=HOUR))]
@@ -158,13 +168,15 @@ pub struct Intake {
     #[arg(long, env = "RECADERO_DECLARE", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub declare: bool,
-    /// Maximum number of unacknowledged events per router
+    /// Maximum number of unacknowledged events per queue; by default 8192, or 512 before storage format 9
     ///
-    /// Workspaces take turns only among these events. A larger burst delays the other workspaces of its queue, because
-    /// their events stand behind it in RabbitMQ.
-    #[arg(long, env = "RECADERO_AMQP_PREFETCH", value_name = "COUNT")]
-    #[arg(default_value = "512", value_parser = count::<u16>(1..=65_535))]
-    pub amqp_prefetch: u16,
+    /// Without replicas of Redis, an event waits about a second for the disk before it is acknowledged. This is then also
+    /// about the most events that a queue takes in a second. Give all routers the same value.
+    ///
+    /// Workspaces take turns among the next 1,024 events. If you set more here, they take turns among that many. A larger
+    /// burst delays the other workspaces of its queue, because their events stand behind it.
+    #[arg(long, env = "RECADERO_AMQP_PREFETCH", value_name = "COUNT", value_parser = count::<u16>(1..=65_535))]
+    pub amqp_prefetch: Option<u16>,
     #[command(flatten)]
     pub sources: SourcesFile,
 }
@@ -221,19 +233,20 @@ pub struct Store {
     #[arg(long, env = "RECADERO_PARTITIONS", value_name = "COUNT")]
     #[arg(default_value = "64", value_parser = count::<u16>(1..=1024))]
     pub partitions: u16,
-    /// What an event must have reached before it is acknowledged to RabbitMQ: auto (all replicas, if Redis has any),
-    /// memory (Redis has answered), disk (fsynced) or replica (on one replica)
+    /// What an event must have reached before it is acknowledged to RabbitMQ: auto (all replicas, or the disk if Redis has
+    /// none), memory (Redis has answered), disk (fsynced) or replica (on one replica)
     ///
     /// With auto, a planned failover loses no acknowledged event, and no change that the API or the console has
     /// confirmed. Recadero waits 5 s for a missing or lagging replica. It then continues without the replica, if a
     /// majority of the Sentinels or of the Cluster's primaries confirm the primary, and none reports a failover. A
-    /// single server needs no confirmation. A server that refuses WAIT or INFO is used as with memory.
+    /// single server needs no confirmation. If a server refuses WAIT or INFO, nothing waits for its replicas.
     ///
-    /// With disk or replica, `serve` and `doctor` test the setting with one write. If the server does not support it,
-    /// `serve` exits with status 2. If only a replica is missing, it warns, and events stay in RabbitMQ.
+    /// With auto, Redis needs a replica or an append-only file. With disk, it needs the file. The file must have
+    /// `appendfsync everysec` or `always`, and `no-appendfsync-on-rewrite no`. If Redis hides these settings, auto
+    /// assumes that it has them, and disk tests them with WAITAOF.
     ///
-    /// With disk, allow CONFIG GET and INFO, or else set `appendfsync always`. With `everysec`, some servers, such as
-    /// Valkey 9.1, confirm a write before the fsync. Recadero needs those commands to detect that and wait longer.
+    /// If the server cannot provide the durability, `serve` exits with status 2. If only a replica is missing, it starts.
+    /// With replica, events then stay in RabbitMQ.
     ///
     /// With replica, an event also waits for the replica's disk if the primary supports WAITAOF, has `appendonly yes`,
     /// and does not have `appendfsync no`. If that becomes true later, restart Recadero. Other changes of the server's
@@ -248,7 +261,7 @@ pub struct Store {
     /// encrypts, all decrypt
     ///
     /// An id has 1 to 32 characters of `A-Z a-z 0-9 . _ -`. The keys protect the URLs of endpoints and notices, custom
-    /// headers, credentials, client certificates and signing secrets. Without keys, nothing is encrypted. A process
+    /// headers, credentials, client certificates and signing secrets. A process
     /// with a missing or wrong key for stored data exits before it writes anything.
     #[arg(long, env = "RECADERO_ENCRYPTION_KEYS", hide_env_values = true, value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = EncryptionKey::parse)]

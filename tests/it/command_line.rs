@@ -9,3 +9,4 @@ pub mod doctor;
 pub mod input;
 mod listen;
 mod missing;
+mod safeguards;

@@ -185,7 +185,7 @@ impl InProcessService {
             partitions: PARTITIONS,
             policy: Arc::new(self.policy.clone()),
             event_types: self.event_types.clone(),
-            prefetch: 512,
+            prefetch: None,
             whole_lanes_max: WHOLE_LANES_MAX,
             event_bytes_max: 262_144,
             inflight_max: 64,

@@ -2,6 +2,7 @@
 
 mod clock_steps;
 pub mod damage;
+mod first_workspace;
 pub mod formats;
 mod many_processes;
 mod observability;

@@ -34,6 +34,8 @@ impl Service {
     /// Starts the servers, of which Redis has these options, and the process.
     pub async fn start_with(redis: Options, variables: &[(&str, &str)]) -> Self {
         let (redis, rabbit) = tokio::join!(Redis::start(redis), Rabbit::shared());
+        // As in an installation that has had customers, events are taken from the start.
+        redis.cli(&["HSET", "recadero:{p0000}:partition", "had_workspace", "1"]).await;
         let process = Process::serve(&with_servers(&redis, &rabbit, variables)).await;
         let publisher = Publisher::connect(rabbit.url()).await;
         Self { process, publisher, redis, rabbit }
@@ -122,5 +124,6 @@ pub fn with_servers(redis: &Redis, rabbit: &Rabbit, variables: &[(&str, &str)]) 
     let leak = |text: &str| -> &'static str { Box::leak(text.to_owned().into_boxed_str()) };
     let servers = [("RECADERO_REDIS_URL", leak(&redis.url())), ("RECADERO_AMQP_URL", leak(rabbit.url()))];
     let others = variables.iter().map(|(name, value)| (leak(name), leak(value)));
-    servers.into_iter().chain(others).collect()
+    let durability = redis.has_aof().then_some(("RECADERO_DURABILITY", "auto"));
+    servers.into_iter().chain(durability).chain(others).collect()
 }

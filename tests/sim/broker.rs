@@ -127,6 +127,10 @@ impl Broker for Connection {
         1
     }
 
+    async fn prepare(&self) -> Result<(), BrokerError> {
+        Ok(())
+    }
+
     async fn subscribe(&self, _: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
         self.process.step().await;
         let mut queue = self.shared.queue();

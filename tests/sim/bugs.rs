@@ -34,16 +34,22 @@ const PATCHES: &[Patch] = &[
         bug: Bug::AckBeforeAppend,
         file: "crates/intake/src/router.rs",
         correct: "self.store_batch(session, &mut batch, buffer, stop).await?",
-        wrong: "session.ack_soon(batch.tags()).await?;
+        wrong: "session.ack_soon(Stored { tags: batch.tags().collect(), reports: Vec::new() }).await?;
                 session.ack().await?;
                 self.store_batch(session, &mut batch, buffer, stop).await?",
+    },
+    Patch {
+        bug: Bug::AckBeforeSync,
+        file: "crates/intake/src/router.rs",
+        correct: "session.hold_until_synced(Stored { tags, reports }, sync).await?",
+        wrong: "session.ack_soon(Stored { tags, reports }).await?",
     },
     Patch {
         bug: Bug::UnconfirmedAppendSucceeds,
         file: "crates/intake/src/router.rs",
         correct: "batch.append(&*appender, &context).await",
         wrong: "match batch.append(&*appender, &context).await {
-                    Err(StoreError::Unavailable(_)) => return Ok(()),
+                    Err(StoreError::Unavailable(_)) => return Ok(None),
                     result => result,
                 }",
     },

@@ -75,7 +75,7 @@ pub struct QuotaSettings {
 /// What must hold in every trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Invariant {
-    /// No message is left in RabbitMQ some minutes after the last fault.
+    /// No message is acknowledged before its event is durable, or left in RabbitMQ some minutes after the last fault.
     Intake,
     /// A message that can never be delivered is rejected, unchanged and with the right
     /// reason, before it is acknowledged. No other message is rejected.

@@ -119,6 +119,7 @@ macro_rules! bugs {
 
 bugs! {
     ack_before_append AckBeforeAppend 7,
+    ack_before_sync AckBeforeSync 6,
     unconfirmed_append_succeeds UnconfirmedAppendSucceeds 2,
     duplicates_stored DuplicatesStored 1,
     part_stored_twice PartStoredTwice 107,

@@ -200,7 +200,7 @@ impl Simulation {
             policy: self.policy.clone(),
             event_types: Arc::new(EventTypes::new([])),
             // Only the larger prefetch lets the router delay acknowledgements.
-            prefetch: if self.seed % 5 == 1 { 64 } else { 8 },
+            prefetch: Some(if self.seed % 5 == 1 { 64 } else { 8 }),
             // A quarter of the scenarios append events in parts of one lane.
             whole_lanes_max: if self.seed % 4 == 3 { 1 } else { WHOLE_LANES_MAX },
             event_bytes_max: 262_144,

@@ -58,6 +58,7 @@ use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::{Channel, DropReason};
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
+use recadero_core::store::append::DiskSync;
 use recadero_core::store::history::PastDrop;
 use recadero_core::store::records::Consequence;
 use recadero_core::store::scans::{Discard, Enabling, Lookup, Matches, Scope};
@@ -71,6 +72,9 @@ use crate::workload::endpoint_id;
 
 /// The steps of a move are this short, so that other things happen between them.
 const MOVED_PER_STEP: usize = 4;
+
+/// How long events wait for the disk. The prefetch of the simulation is too small for a whole second.
+const SYNC_TIME: Duration = Duration::from_millis(200);
 
 /// Data that the store cannot read, so that it refuses some operations again and again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -101,6 +105,8 @@ pub struct SimStore {
     backlog_events_max: u64,
     logs_expire: bool,
     traces_older_lanes: bool,
+    /// Whether appended events are durable only after [`SYNC_TIME`].
+    waits_for_disk: bool,
 }
 
 /// A dropped event: endpoint, sequence number, event, reason.
@@ -130,6 +136,8 @@ impl SimStore {
             backlog_events_max: scenario.backlog_events,
             logs_expire: scenario.log_age_s.is_some(),
             traces_older_lanes: scenario.profile == Profile::Moves,
+            // Half of the scenarios with the larger prefetch.
+            waits_for_disk: scenario.seed % 10 == 6,
         }
     }
 
@@ -150,7 +158,7 @@ impl SimStore {
 
     /// A connection for a process.
     pub fn connection(&self, process: Arc<Process>) -> Connection {
-        Connection { store: self.clone(), process }
+        Connection { store: self.clone(), process, appended: Arc::default() }
     }
 
     fn trace_claim(&self, process: &str, lease: &Lease) {
@@ -532,6 +540,8 @@ impl SimStore {
 pub struct Connection {
     store: SimStore,
     pub process: Arc<Process>,
+    /// The events that were appended since the last `persist`.
+    appended: Arc<Mutex<Vec<String>>>,
 }
 
 impl Connection {
@@ -567,6 +577,7 @@ impl Appender for Connection {
         self.assert_one_group(events.iter().map(|event| &event.workspace));
         let (store, name, events) = (self.store.clone(), self.process.name.clone(), events.to_vec());
         let options = options.clone();
+        self.appended.lock().unwrap().extend(events.iter().map(|event| event.id.to_string()));
         let effect = async move { store.append(&name, events, permits, &options).await };
         self.process.call_with_faults("append", effect).await
     }
@@ -575,8 +586,20 @@ impl Appender for Connection {
         self.process.call(self.memory().try_write()).await
     }
 
-    async fn persist(&self) -> Result<()> {
-        self.process.call(async { Ok(()) }).await
+    async fn persist(&self) -> Result<Option<DiskSync>> {
+        self.process.call(async { Ok(()) }).await?;
+        let events = std::mem::take(&mut *self.appended.lock().unwrap());
+        if !self.store.waits_for_disk {
+            return Ok(None);
+        }
+        let (trace, process) = (self.store.trace.clone(), self.process.clone());
+        trace.record(TraceEvent::SyncAwaited { events: events.clone() });
+        Ok(Some(Box::pin(async move {
+            tokio::time::sleep(SYNC_TIME).await;
+            process.call(async { Ok(()) }).await?;
+            trace.record(TraceEvent::Synced { events });
+            Ok(())
+        })))
     }
 }
 
@@ -584,7 +607,7 @@ impl Appender for Connection {
 impl AppendStore for Connection {
     async fn open_appender(&self) -> Result<Box<dyn Appender>> {
         self.process.call(async { Ok(()) }).await?;
-        Ok(Box::new(self.clone()))
+        Ok(Box::new(self.store.connection(self.process.clone())))
     }
 
     fn call_group(&self, partition: Partition) -> u16 {
@@ -766,6 +789,10 @@ impl MembershipStore for Connection {
 
     async fn heartbeat(&self, member: Option<&str>) -> Result<Vec<String>> {
         self.process.call(self.memory().heartbeat(member)).await
+    }
+
+    fn awaits_first_workspace(&self) -> bool {
+        self.memory().awaits_first_workspace()
     }
 
     async fn leave(&self, member: &str) -> Result<()> {

@@ -109,6 +109,14 @@ pub enum TraceEvent {
         workspace: String,
         event: String,
     },
+    /// The store has these events, but not on its disk.
+    SyncAwaited {
+        events: Vec<String>,
+    },
+    /// A router has learnt that these events are on disk.
+    Synced {
+        events: Vec<String>,
+    },
     /// A consumer acknowledged a message.
     MessageAcked {
         event: String,

@@ -81,7 +81,7 @@ pub use self::transport::connect;
 pub use self::url::AmqpUrl;
 
 /// The memory for the messages of each queue, if that is more than [`MEMORY_BYTES_MAX`] for all of them. It has room for
-/// the default prefetch of ordinary events.
+/// several batches of ordinary events.
 const QUEUE_MEMORY_BYTES: usize = 4 << 20;
 
 /// How long the size of a queue is not asked for after a refusal. RabbitMQ logs an error for each one.
@@ -187,6 +187,10 @@ impl Broker for AmqpBroker {
 
     fn sources(&self) -> &Sources {
         &self.keeper.sources
+    }
+
+    async fn prepare(&self) -> Result<(), BrokerError> {
+        self.link.connected().await.map(drop)
     }
 
     async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {

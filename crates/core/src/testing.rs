@@ -11,6 +11,8 @@
 pub enum Bug {
     /// Events are acknowledged before they are stored.
     AckBeforeAppend,
+    /// Events are acknowledged before they are on disk.
+    AckBeforeSync,
     /// An append without a reply counts as successful.
     UnconfirmedAppendSucceeds,
     /// Events with a known id are stored again.

@@ -10,6 +10,7 @@
 mod calls;
 mod isolate_poison;
 mod parts;
+mod report;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -31,6 +32,7 @@ use recadero_core::store::format::FORMAT_FOREIGN_IDS;
 
 pub(super) use self::isolate_poison::Quarantine;
 use self::parts::Parts;
+pub(super) use self::report::Report;
 use crate::condition_tally::ConditionTally;
 use crate::fair::Pause;
 use crate::rejecter::Rejected;
@@ -203,43 +205,17 @@ impl Item {
         self.copies
     }
 
-    /// Emits the telemetry of an acknowledged message. A message may be redelivered several times because a router, the
-    /// store or RabbitMQ failed. Since this is called at the acknowledgement, it counts once, and with the result of the
-    /// first append as far as that is known.
-    pub(super) fn report(&self, queue: usize, telemetry: &Telemetry) {
-        let PreparedEvent { event, span, result, filtered, .. } = &self.prepared;
-        let (event_type, workspace, event_id) = (&event.event_type, &event.workspace, &event.id);
-        let traceparent = event.traceparent.as_deref();
-        telemetry.emit(&TelemetryEvent::Received { event });
-        // Many libraries send 0 unasked, and RabbitMQ treats 4 like no priority.
-        if let Some(priority @ (1..=3 | 5..)) = self.message.properties.priority {
-            telemetry.emit(&TelemetryEvent::Prioritized { event, priority });
-        }
-        let lanes = result.get().map_or(0, |result| result.lanes);
-        telemetry.traces().end_append(*span, event.into(), queue, lanes);
-        let filtered = filtered.load(Ordering::Relaxed);
-        if filtered > 0 && result.get().is_some_and(|result| result.outcome != AppendOutcome::Duplicate) {
-            telemetry.emit(&TelemetryEvent::Filtered { event_type, endpoints: filtered });
-        }
-        match result.get() {
-            None => {}
-            Some(AppendResult { is_conflict: true, .. }) => {
-                telemetry.emit(&TelemetryEvent::Duplicate { workspace, event_id, traceparent });
-                telemetry.emit(&TelemetryEvent::IdConflict { event });
-            }
-            Some(AppendResult { outcome: AppendOutcome::Duplicate, is_repeat: false, .. }) => {
-                telemetry.emit(&TelemetryEvent::Duplicate { workspace, event_id, traceparent });
-            }
-            Some(AppendResult { lanes: 0, is_workspace_deleted, .. }) => {
-                telemetry.emit(&TelemetryEvent::Unmatched { workspace, event_id, traceparent });
-                if *is_workspace_deleted {
-                    telemetry.emit(&TelemetryEvent::OfDeletedWorkspace { event });
-                }
-            }
-            Some(AppendResult { lanes, .. }) => {
-                let lanes = *lanes;
-                telemetry.emit(&TelemetryEvent::Routed { event_type, workspace, event_id, lanes, traceparent });
-            }
+    /// Reports that the store has answered, and keeps what [`Report::emit`] needs. The body must not wait for the
+    /// acknowledgement, because the broker's client reads no more messages while their bodies fill its memory.
+    pub(super) fn into_report(self, telemetry: &Telemetry) -> Report {
+        let PreparedEvent { event, span, result, filtered, .. } = self.prepared;
+        telemetry.emit(&TelemetryEvent::Appended { event: &event });
+        Report {
+            event: Event { body: Default::default(), ..event },
+            priority: self.message.properties.priority,
+            span,
+            result: result.into_inner(),
+            filtered: filtered.into_inner(),
         }
     }
 

@@ -5,6 +5,8 @@
 //! it already has. A router therefore has nothing to save and nothing to undo. Messages that can never be delivered are
 //! published to `recadero.rejected` in parallel, and no event waits for them; see `rejecter.rs`.
 //!
+//! If a batch becomes durable only with the next sync of a disk, the following ones do not wait for that; see `unsynced.rs`.
+//!
 //! Events that arrive shortly after a batch has left wait for each other, because most of a call's cost is fixed. An event after a
 //! quiet spell leaves at once. Small batches also share an acknowledgement; see `session.rs`.
 //!
@@ -19,7 +21,7 @@
 //!
 //! Rejected:
 //!
-//! - Appending batch *n + 1* while batch *n* is being acknowledged. An acknowledgement takes only as long as a write to
+//! - Appending batch *n + 1* while the acknowledgement of batch *n* is being sent. An acknowledgement takes only as long as a write to
 //!   the socket, so this would save almost nothing.
 //! - Requeueing messages. A message that is returned explicitly could end up behind later ones.
 
@@ -34,7 +36,7 @@ use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::publisher::BrokerError;
 use recadero_core::settings::policy::{IdConflicts, Plans};
 use recadero_core::store;
-use recadero_core::store::append::{Appender, ReadyNotifier};
+use recadero_core::store::append::{Appender, DiskSync, ReadyNotifier};
 use recadero_core::store::ephemeral::EphemeralStore;
 use recadero_core::store::{AppendStore, StoreError};
 use tokio::time::Instant;
@@ -46,10 +48,12 @@ use crate::crashes::{self, Crashes};
 use crate::event_buffer::EventBuffer;
 use crate::fair::Pause;
 use crate::intake_health::IntakeHealth;
+use crate::prefetch::Prefetch;
 use crate::priority;
 use crate::rejecter::{Progress, Rejecter};
 use crate::routings::RoutingCache;
 use crate::session::{Context, Incoming, Session};
+use crate::unsynced::Stored;
 
 /// How long a router holds messages that the store does not accept.
 pub const STORE_WAIT_MAX: Duration = Duration::from_secs(60);
@@ -73,12 +77,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(5);
 pub struct Options {
     /// The index of the queue to consume.
     pub queue: usize,
-    /// Maximum number of unacknowledged events (`RECADERO_AMQP_PREFETCH`).
-    ///
-    /// Lower it only while the queue is empty. When a router is lost, a quorum queue puts its messages back in front of
-    /// all others. But if the next router fails too, its messages are put *behind* those of the first one that it had
-    /// not yet received. The order is only kept if it had received all of them.
-    pub prefetch: u16,
+    /// Maximum number of unacknowledged events (`RECADERO_AMQP_PREFETCH`). `prefetch.rs` has the default.
+    pub prefetch: Option<u16>,
     /// Maximum body size (`RECADERO_MAX_EVENT_BYTES`).
     pub event_bytes_max: usize,
     /// The number of partitions (`RECADERO_PARTITIONS`).
@@ -225,14 +225,10 @@ impl Router {
     }
 
     async fn route(mut self, stop: CancellationToken) {
-        let mut rejecter = Rejecter::new(Arc::clone(&self.broker), self.options.prefetch, self.options.seed);
+        let mut rejecter = Rejecter::new(Arc::clone(&self.broker), self.prefetch().for_unstored(), self.options.seed);
         while !stop.is_cancelled() {
-            let end = match self.priority {
-                Some(priority) => self.run_session_with_priority(priority, &mut rejecter, &stop).await,
-                None => self.run_session(None, &mut rejecter, &stop).await,
-            };
-            match end {
-                SessionEnd::Stopped => break,
+            match self.run_session_until_prefetch_rises(&mut rejecter, &stop).await {
+                SessionEnd::Stopped => {}
                 SessionEnd::StoreUnavailable => self.await_store(&stop).await,
                 SessionEnd::Blocked => {
                     self.intake_health.release_queue(self.options.queue);
@@ -248,6 +244,29 @@ impl Router {
                 }
             }
         }
+    }
+
+    /// The prefetch of a consumer cannot change, so the session ends in order when the default rises.
+    async fn run_session_until_prefetch_rises(
+        &mut self,
+        rejecter: &mut Rejecter,
+        stop: &CancellationToken,
+    ) -> SessionEnd {
+        let (store, prefetch) = (Arc::clone(&self.store), self.prefetch());
+        let has_risen = prefetch.until_above(prefetch.current(&*store), &*store);
+        let stop_session = stop.child_token();
+        let mut session = std::pin::pin!(async {
+            match self.priority {
+                Some(priority) => self.run_session_with_priority(priority, rejecter, &stop_session).await,
+                None => self.run_session(None, rejecter, &stop_session).await,
+            }
+        });
+        tokio::select! {
+            biased;
+            end = &mut session => return end,
+            () = has_risen => stop_session.cancel(),
+        }
+        session.await
     }
 
     /// Runs a session with the priority once the store has accepted a write, and until then one without.
@@ -296,7 +315,8 @@ impl Router {
         rejecter: &'a mut Rejecter,
         stop: &CancellationToken,
     ) -> Result<Session<'a>, SessionEnd> {
-        let Options { queue, prefetch, .. } = self.options;
+        let queue = self.options.queue;
+        let prefetch = self.prefetch().current(&*self.store);
         let subscribing = match priority {
             Some(priority) => self.broker.subscribe_with_priority(queue, prefetch, priority),
             None => self.broker.subscribe(queue, prefetch),
@@ -306,8 +326,8 @@ impl Router {
             Some(Err(error)) => Err(SessionEnd::Broker(error)),
             Some(Ok(subscription)) => {
                 let context = Context {
-                    queue: self.options.queue,
-                    prefetch: self.options.prefetch,
+                    queue,
+                    prefetch: self.prefetch().for_unstored(),
                     broker: Arc::clone(&self.broker),
                     rejecter,
                     unknown_types: self.options.types.unknown(),
@@ -345,7 +365,8 @@ impl Router {
 
     async fn consume(&mut self, session: &mut Session<'_>, stop: &CancellationToken) -> SessionEnd {
         // `resume_at` is set while all buffered events have to wait for the end of a pause.
-        let (mut buffer, mut resume_at) = (EventBuffer::new(self.options.whole_lanes_max, self.options.prefetch), None);
+        let mut resume_at = None;
+        let mut buffer = EventBuffer::new(self.options.whole_lanes_max, self.prefetch().for_unstored());
         let mut share_until = Instant::now();
         loop {
             if buffer.has_undecoded() {
@@ -353,6 +374,7 @@ impl Router {
             }
             let waits_for_more = !buffer.is_empty() && buffer.has_few() && Instant::now() < share_until;
             let leaves_at = if waits_for_more { Some(share_until) } else { resume_at };
+            let may_be_passive = self.intake_health.is_stopped(self.options.queue) && !session.has_unsynced();
             let incoming = tokio::select! {
                 biased;
                 () = stop.cancelled() => {
@@ -362,8 +384,7 @@ impl Router {
                             return end;
                         }
                     }
-                    let settled = async { session.await_rejected().await?; session.ack().await };
-                    return settled.await.map_or_else(SessionEnd::Broker, |()| SessionEnd::Stopped);
+                    return self.settle_all(session).await.err().unwrap_or(SessionEnd::Stopped);
                 }
                 // First, receive everything that has arrived, to give `take_batch` a choice.
                 incoming = session.next(buffer.room()) => incoming,
@@ -381,7 +402,7 @@ impl Router {
                     share_until = if buffer.is_empty() { left_at + APPEND_INTERVAL } else { left_at };
                     continue;
                 }
-                () = tokio::time::sleep(IDLE_AFTER), if self.intake_health.is_stopped(self.options.queue) => {
+                () = tokio::time::sleep(IDLE_AFTER), if may_be_passive => {
                     self.intake_health.release_queue(self.options.queue);
                     continue;
                 }
@@ -394,6 +415,7 @@ impl Router {
                 }
                 Ok(Incoming::Rejected(progress)) => self.settle_rejected(session, progress).await,
                 Ok(Incoming::AckDue) => session.ack().await.map_err(SessionEnd::Broker),
+                Ok(Incoming::Synced(synced)) => settle_synced(session, synced).await,
                 Err(error) => Err(SessionEnd::Broker(error)),
             };
             match settled {
@@ -408,6 +430,13 @@ impl Router {
         Ok(session.ack().await?)
     }
 
+    /// Acknowledges what can be acknowledged before the subscription ends.
+    async fn settle_all(&mut self, session: &mut Session<'_>) -> Result<(), SessionEnd> {
+        session.await_rejected().await?;
+        await_synced(session).await?;
+        Ok(session.ack().await?)
+    }
+
     /// Processes one batch. Afterwards each of its events is back in the buffer, or it is settled: either stored or in
     /// `recadero.rejected`.
     async fn process_batch(
@@ -418,33 +447,39 @@ impl Router {
         stop: &CancellationToken,
     ) -> Result<(), SessionEnd> {
         loop {
-            self.store_batch(session, &mut batch, buffer, stop).await?;
+            let sync = self.store_batch(session, &mut batch, buffer, stop).await?;
             buffer.put_back(batch.take_unfinished());
             if self.id_conflicts == IdConflicts::Reject {
                 session.reject(batch.take_conflicts());
             }
             session.await_rejected().await?;
             session.reject_refused(batch.refused()).await?;
-            session.ack_soon(batch.tags()).await?;
-            batch.clear_quarantine(&mut self.quarantine);
-            session.report_when_acked(batch.advance());
+            let tags = batch.tags().collect();
+            let settled = batch.advance();
+            let released = self.quarantine.among(&settled);
+            let reports = settled.into_iter().map(|item| item.into_report(&self.telemetry)).collect();
+            match sync {
+                Some(sync) => session.hold_until_synced(Stored { tags, reports }, sync).await?,
+                None => session.ack_soon(Stored { tags, reports }).await?,
+            }
+            self.quarantine.release(&released);
             if batch.len() == 0 {
                 return Ok(());
             }
         }
     }
 
-    /// Stores a batch, or the part in front of a cut, and retries as often as necessary.
+    /// Stores a batch, or the part in front of a cut, and retries as often as necessary. Returns the sync that it has to wait for.
     async fn store_batch(
         &mut self,
         session: &mut Session<'_>,
         batch: &mut Batch,
         buffer: &mut EventBuffer,
         stop: &CancellationToken,
-    ) -> Result<(), SessionEnd> {
+    ) -> Result<Option<DiskSync>, SessionEnd> {
         let mut deadline = std::pin::pin!(tokio::time::sleep(self.options.store_wait_max));
         let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(self.options.seed);
-        loop {
+        let sync = loop {
             let was_idle = self.appender.is_some() && self.stored_at.elapsed() >= APPENDER_IDLE_AFTER;
             let stored = {
                 let mut storing = std::pin::pin!(self.append_and_persist(batch));
@@ -455,6 +490,7 @@ impl Router {
                         incoming = session.next(0) => match incoming? {
                             Incoming::Rejected(progress) => session.settle_rejected(progress).await?,
                             Incoming::AckDue => session.ack().await?,
+                            Incoming::Synced(synced) => settle_synced(session, synced).await?,
                             Incoming::Messages(_) => {}
                         },
                         stored = &mut storing => break stored,
@@ -462,7 +498,12 @@ impl Router {
                     }
                 }
             };
-            let Err(error) = stored else { break };
+            let error = match stored {
+                Ok(sync) => break sync,
+                Err(error) => error,
+            };
+            // If the store has lost earlier batches, this one must not overtake them.
+            await_synced(session).await?;
             if was_idle && matches!(error, StoreError::Unavailable(_)) {
                 // Only a new connection shows whether the store is unavailable.
                 self.appender = None;
@@ -487,17 +528,20 @@ impl Router {
                         Incoming::Messages(messages) => session.reject(buffer.extend(messages, &self.decoder())),
                         Incoming::Rejected(progress) => self.settle_rejected(session, progress).await?,
                         Incoming::AckDue => session.ack().await?,
+                        Incoming::Synced(synced) => settle_synced(session, synced).await?,
                     },
                 }
             }
-        }
+        };
         self.stored_at = Instant::now();
-        self.intake_health.update_store(self.options.queue, None);
-        Ok(())
+        if sync.is_none() {
+            self.intake_health.update_store(self.options.queue, None);
+        }
+        Ok(sync)
     }
 
-    /// Appends the whole batch with one appender and waits until it is durable.
-    async fn append_and_persist(&mut self, batch: &mut Batch) -> store::Result<()> {
+    /// Appends the whole batch with one appender and waits until it is durable or lacks only a sync.
+    async fn append_and_persist(&mut self, batch: &mut Batch) -> store::Result<Option<DiskSync>> {
         let context = AppendContext {
             store: &*self.store,
             routing_cache: &self.routing_cache,
@@ -521,10 +565,10 @@ impl Router {
                 match batch.append(&*appender, &context).await {
                     Ok(()) => {
                         let appended_at = Instant::now();
-                        appender.persist().await?;
+                        let sync = appender.persist().await?;
                         self.persist_time = appended_at.elapsed();
                         self.appender = Some(appender);
-                        return Ok(());
+                        return Ok(sync);
                     }
                     Err(StoreError::Refused(detail)) => refused = detail,
                     Err(error) => return Err(error),
@@ -538,6 +582,7 @@ impl Router {
 
     /// Waits until the store seems to accept writes again. Only the next batch shows whether it does.
     async fn await_store(&mut self, stop: &CancellationToken) {
+        self.appender = None;
         let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(self.options.seed);
         let store = Arc::clone(&self.store);
         let ready = async {
@@ -550,6 +595,10 @@ impl Router {
             }
         };
         let _ = stop.run_until_cancelled(ready).await;
+    }
+
+    fn prefetch(&self) -> Prefetch {
+        Prefetch(self.options.prefetch)
     }
 
     fn append_context(&self) -> AppendContext<'_> {
@@ -577,6 +626,26 @@ impl Router {
             format: self.store.append_format(),
         }
     }
+}
+
+/// Acknowledges events that are on disk. If they may be lost, the session ends, so that RabbitMQ delivers them again.
+async fn settle_synced(session: &mut Session<'_>, synced: store::Result<Stored>) -> Result<(), SessionEnd> {
+    session.report_store(synced.as_ref().err());
+    match synced {
+        Ok(stored) => Ok(session.ack_soon(stored).await?),
+        Err(_) => {
+            session.ack().await?;
+            Err(SessionEnd::StoreUnavailable)
+        }
+    }
+}
+
+/// Waits until all stored events are on disk.
+async fn await_synced(session: &mut Session<'_>) -> Result<(), SessionEnd> {
+    while let Some(synced) = session.next_synced().await {
+        settle_synced(session, synced).await?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

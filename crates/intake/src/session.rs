@@ -15,12 +15,15 @@ use recadero_core::events::event_types::UnknownEventTypes;
 use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::publisher::{BrokerError, OutgoingMessage};
+use recadero_core::store::StoreError;
+use recadero_core::store::append::DiskSync;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::batch::Item;
+use crate::batch::Report;
 use crate::intake_health::IntakeHealth;
 use crate::rejecter::{BACKOFF_MIN, Progress, Rejected, Rejecter};
 use crate::unacked::Unacked;
+use crate::unsynced::{Stored, Unsynced};
 
 /// How long it may take to publish an event that the store refuses. Later events wait for it. After that, RabbitMQ
 /// dead-letters the event.
@@ -36,6 +39,7 @@ pub(super) const PREFETCH_SHARE: usize = 8;
 /// What a session needs besides its subscription.
 pub(super) struct Context<'a> {
     pub(super) queue: usize,
+    /// The part of the prefetch that is for events that are not stored yet.
     pub(super) prefetch: u16,
     pub(super) broker: Arc<dyn Broker>,
     pub(super) rejecter: &'a mut Rejecter,
@@ -57,7 +61,8 @@ pub(super) struct Session<'a> {
     /// Whether stored events wait for that time.
     is_ack_delayed: bool,
     /// Events whose acknowledgement is delayed. Their telemetry is emitted when it is sent.
-    unreported: Vec<Item>,
+    unreported: Vec<Report>,
+    unsynced: Unsynced,
     context: Context<'a>,
 }
 
@@ -68,6 +73,8 @@ pub(super) enum Incoming {
     Rejected(Progress),
     /// Stored events have waited long enough for [`Session::ack`].
     AckDue,
+    /// The oldest events that waited for the disk are on it, or may be lost.
+    Synced(Result<Stored, StoreError>),
 }
 
 impl<'a> Session<'a> {
@@ -81,17 +88,19 @@ impl<'a> Session<'a> {
             next_ack_at: Instant::now(),
             is_ack_delayed: false,
             unreported: Vec::new(),
+            unsynced: Unsynced::default(),
             context,
         }
     }
 
-    /// Waits for at most `limit` messages, until the state of rejected messages changes, or until an acknowledgement is
-    /// due. Cancel safe.
+    /// Waits for at most `limit` messages, until the state of rejected or unsynced messages changes, or until an
+    /// acknowledgement is due. Cancel safe.
     pub(super) async fn next(&mut self, limit: usize) -> Result<Incoming, BrokerError> {
         let limit = if self.context.rejecter.is_full() { 0 } else { limit };
         tokio::select! {
             biased;
             progress = self.context.rejecter.next() => Ok(Incoming::Rejected(progress)),
+            synced = self.unsynced.next(), if !self.unsynced.is_empty() => Ok(Incoming::Synced(synced)),
             () = sleep_until(self.next_ack_at), if self.is_ack_delayed => Ok(Incoming::AckDue),
             messages = next_messages(&mut *self.subscription, limit) => {
                 let messages = messages?;
@@ -106,9 +115,10 @@ impl<'a> Session<'a> {
     /// share the next one.
     ///
     /// Rejected messages never wait. If a refused event were redelivered, it could be stored behind later ones.
-    pub(super) async fn ack_soon(&mut self, tags: impl IntoIterator<Item = Tag>) -> Result<(), BrokerError> {
+    pub(super) async fn ack_soon(&mut self, Stored { tags, reports }: Stored) -> Result<(), BrokerError> {
         let has_room = self.unacked.len() < usize::from(self.context.prefetch) / PREFETCH_SHARE;
         self.unacked.settle(tags);
+        self.unreported.extend(reports);
         if has_room && self.published.is_empty() && Instant::now() < self.next_ack_at {
             self.is_ack_delayed = true;
             return Ok(());
@@ -116,16 +126,28 @@ impl<'a> Session<'a> {
         self.ack().await
     }
 
-    /// Reports the events that were passed to [`Session::ack_soon`], now or when they are acknowledged.
-    pub(super) fn report_when_acked(&mut self, events: Vec<Item>) {
-        self.unreported.extend(events);
-        if !self.is_ack_delayed {
-            self.report_events();
-        }
+    /// Holds stored events until [`Incoming::Synced`]. Rejected messages do not wait for that either.
+    pub(super) async fn hold_until_synced(&mut self, stored: Stored, sync: DiskSync) -> Result<(), BrokerError> {
+        self.unsynced.push(stored, sync);
+        if self.published.is_empty() { Ok(()) } else { self.ack().await }
+    }
+
+    /// Waits for the next [`Incoming::Synced`] alone. `None` if no event waits for the disk.
+    pub(super) async fn next_synced(&mut self) -> Option<Result<Stored, StoreError>> {
+        if self.unsynced.is_empty() { None } else { Some(self.unsynced.next().await) }
+    }
+
+    pub(super) fn has_unsynced(&self) -> bool {
+        !self.unsynced.is_empty()
+    }
+
+    /// Records that the store has made events durable, or why it has not.
+    pub(super) fn report_store(&self, error: Option<&StoreError>) {
+        self.context.intake_health.update_store(self.context.queue, error);
     }
 
     fn report_events(&mut self) {
-        self.unreported.drain(..).for_each(|event| event.report(self.context.queue, &self.context.telemetry));
+        self.unreported.drain(..).for_each(|report| report.emit(self.context.queue, &self.context.telemetry));
     }
 
     /// Acknowledges the stored events that wait, before a step that can take long.

@@ -78,6 +78,10 @@ impl Broker for LocalBroker {
         1
     }
 
+    async fn prepare(&self) -> Result<(), BrokerError> {
+        Ok(())
+    }
+
     async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
         if queue != 0 {
             return Err(BrokerError::Refused(format!("queue {queue} does not exist")));

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use futures_util::future::try_join_all;
 use recadero_core::batching::fitting_prefix;
 use recadero_core::ids::{EventId, Partition, WorkspaceId};
@@ -17,7 +18,7 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::routing::route::Routing;
 use recadero_core::sha256;
 use recadero_core::store::append::{
-    Append, AppendOptions, AppendStore, Appended, Appender, MemoryUsage, ReservedPermits,
+    Append, AppendOptions, AppendStore, Appended, Appender, DiskSync, MemoryUsage, ReservedPermits,
 };
 use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::identity::Stamp;
@@ -29,8 +30,8 @@ use self::scripts::CountUnknownIds;
 use crate::RedisStore;
 use crate::connection::reply::{array, corrupt, optional_string};
 use crate::connection::{Connection, aof_repair, server_checks, store_error};
-use crate::durability::TRIAL_WRITE;
-use crate::durability::required::{Confirmation, RequiredDurability};
+use crate::durability::disk_sync::DiskSyncs;
+use crate::durability::{Check, Durability, TRIAL_WRITE};
 use crate::maintenance::memory::{self, LimitCheck};
 use crate::schema::constants;
 use crate::schema::keys::Keys;
@@ -82,7 +83,8 @@ struct RedisAppender {
     /// When the server's settings were checked, in monotonic time.
     checked_at: Mutex<Duration>,
     /// How writes are confirmed, and when that was chosen.
-    confirmation: Mutex<Option<(Confirmation, Duration)>>,
+    check: Mutex<Option<(Check, Duration)>>,
+    disk_syncs: Mutex<DiskSyncs>,
     limit_check: Mutex<LimitCheck>,
     full_endpoints: Mutex<FullEndpoints>,
 }
@@ -100,7 +102,8 @@ impl RedisAppender {
             unconfirmed,
             unacknowledged: Mutex::default(),
             checked_at,
-            confirmation: Mutex::default(),
+            check: Mutex::default(),
+            disk_syncs: Mutex::default(),
             limit_check,
             full_endpoints,
         })
@@ -128,21 +131,51 @@ impl RedisAppender {
     }
 
     /// How writes are confirmed. That depends on the server's settings, so it is chosen again from time to time.
-    async fn confirmation(&self, required: &RequiredDurability, mut connection: Connection) -> Result<Confirmation> {
+    async fn check(&self, mut connection: Connection) -> Result<Check> {
         let now = self.store.clock.monotonic();
-        let mut chosen = self.confirmation.lock().await;
-        if let Some((confirmation, chosen_at)) = *chosen
+        let mut chosen = self.check.lock().await;
+        if let Some((check, chosen_at)) = *chosen
             && now.saturating_sub(chosen_at) < CHECK_EVERY
         {
-            return Ok(confirmation);
+            return Ok(check);
         }
-        let confirmation = required.choose(&mut connection).await.map_err(|error| match error {
+        let check = self.store.choose_check(&mut connection).await.map_err(|error| match error {
             // Events wait in RabbitMQ until somebody corrects the settings.
             StoreError::Refused(cause) => StoreError::NotDurable(cause),
             error => error,
         })?;
-        *chosen = Some((confirmation, now));
-        Ok(confirmation)
+        *chosen = Some((check, now));
+        Ok(check)
+    }
+
+    /// Waits for the replicas that must have the events. Returns the sync that they still have to wait for.
+    async fn confirm(&self, unconfirmed: &BTreeMap<Partition, Vec<IdDigest>>) -> Result<Option<DiskSync>> {
+        let keys = self.store.counter_keys(unconfirmed.keys().copied());
+        // A Cluster redirects to its new primaries, so the error can say how many events they lack.
+        let redirected = self.connection.lock().await.clone().filter(|it| it.is_outdated() && !it.is_one_server());
+        if let Some(connection) = redirected {
+            self.check_known(&connection, unconfirmed).await?;
+        }
+        let connection = self.connection().await?;
+        let mut has_replicas = false;
+        if self.store.durability == Durability::Auto
+            && let Some(replication) = self.store.replication.as_ref().filter(|replication| replication.is_needed())
+        {
+            replication.confirm(self.store.connections.connector(), &connection, &keys).await?;
+            has_replicas = true;
+        }
+        let check = self.check(connection.clone()).await?;
+        if let Check::OneReplica(destination) = check {
+            destination.confirm(&connection, &keys).await?;
+            has_replicas = true;
+        }
+        if has_replicas && !connection.is_one_server() {
+            self.check_known(&connection, unconfirmed).await?;
+        }
+        if check != Check::NextSync {
+            return Ok(None);
+        }
+        Ok(Some(self.disk_syncs.lock().await.next(&connection).boxed()))
     }
 
     async fn connection(&self) -> Result<Connection> {
@@ -227,32 +260,25 @@ impl Appender for RedisAppender {
         self.store.timed(StoreOperation::Append, append).await
     }
 
-    async fn persist(&self) -> Result<()> {
+    async fn persist(&self) -> Result<Option<DiskSync>> {
         let stamps = std::mem::take(&mut *self.unacknowledged.lock().await);
         let unconfirmed = std::mem::take(&mut *self.unconfirmed.lock().await);
-        let replication = self.store.replication.as_ref().filter(|replication| replication.is_needed());
-        if self.store.required_durability.is_none() && replication.is_none() {
-            self.store.identities.note_acknowledged(stamps);
-            return Ok(());
+        let mut sync = None;
+        if self.store.durability != Durability::Memory {
+            let confirmed = self.store.timed(StoreOperation::Persist, self.confirm(&unconfirmed)).await;
+            sync = self.close_on_error(confirmed).await?;
         }
-        let persist = async {
-            let keys = self.store.counter_keys(unconfirmed.keys().copied());
-            // A Cluster redirects to its new primaries, so the error can say how many events they lack.
-            let redirected = self.connection.lock().await.clone().filter(|it| it.is_outdated() && !it.is_one_server());
-            if let Some(connection) = redirected {
-                self.check_known(&connection, &unconfirmed).await?;
-            }
-            let connection = self.connection().await?;
-            if let Some(required) = &self.store.required_durability {
-                self.confirmation(required, connection.clone()).await?.wait(&connection, &keys).await?;
-            } else if let Some(replication) = replication {
-                replication.confirm(self.store.connections.connector(), &connection, &keys).await?;
-            }
-            if connection.is_one_server() { Ok(()) } else { self.check_known(&connection, &unconfirmed).await }
+        let Some(sync) = sync else {
+            self.store.identities.note_acknowledged(stamps);
+            return Ok(None);
         };
-        self.close_on_error(self.store.timed(StoreOperation::Persist, persist).await).await?;
-        self.store.identities.note_acknowledged(stamps);
-        Ok(())
+        let identities = self.store.identities.clone();
+        let synced = async move {
+            sync.await?;
+            identities.note_acknowledged(stamps);
+            Ok(())
+        };
+        Ok(Some(synced.boxed()))
     }
 
     async fn try_write(&self) -> Result<()> {
@@ -266,7 +292,7 @@ impl Appender for RedisAppender {
             connection.clone().send(redis::cmd("EVAL").arg(TRIAL_WRITE).arg(1).arg(key)).await.map_err(store_error)
         };
         self.close_on_error(try_join_all((0..count).map(Partition).map(write)).await).await?;
-        self.persist().await
+        self.persist().await.map(drop)
     }
 }
 

@@ -1,32 +1,26 @@
 //! Makes sure that appended events are as durable as `RECADERO_DURABILITY` requires.
+//!
+//! An operator can change the servers' settings, and another kind of server can take over. So each appender chooses its
+//! [`Check`] when it begins, and again every few seconds.
+//!
+//! - `auto` waits for all replicas; see [`replication`](crate::replication). If a primary has none, it is like `disk`. If
+//!   such a primary has no append-only file either, it continues only in an installation that has had replicas.
+//! - `disk` waits for the sync of the append-only file; see [`disk_sync`].
+//! - `replica` uses `WAITAOF 0 1` if the primary supports it, has `appendonly yes`, and does not have `appendfsync no`.
+//!   Otherwise it uses `WAIT 1`, until the process restarts. Changes through the API wait as with `auto`.
 
-pub(super) mod required;
+pub(super) mod disk_sync;
+pub(super) mod persistence;
+mod wait;
 
-use std::time::Duration;
-
-use futures_util::future::try_join_all;
-use recadero_core::ids::Partition;
 use recadero_core::store::{Result, StoreError};
-use redis::{Pipeline, Value};
-use tokio::time::Instant;
 
-use crate::connection::reply::number;
-use crate::connection::{Connection, Primary, RESPONSE_TIMEOUT, is_command_unavailable, server_checks, store_error};
+use self::persistence::{AppendOnlyFile, Persistence, expects_replicas, record_replicas};
+use self::wait::Destination;
+pub(super) use self::wait::TRIAL_WRITE;
+use crate::RedisStore;
+use crate::connection::{Connection, Connector, server_checks};
 use crate::schema::keys::Keys;
-
-/// Time limit for the confirmation by a disk or a replica. The server must reply before the client gives up.
-const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(4);
-const _: () = assert!(CONFIRMATION_TIMEOUT.as_millis() < RESPONSE_TIMEOUT.as_millis());
-
-/// With `appendfsync everysec`, two writes in a row cannot both be synced in less time.
-const TWO_SYNCS_MIN: Duration = Duration::from_millis(900);
-
-/// With `appendfsync everysec`, the sync of a write has begun after this time, unless an earlier sync still lasts.
-const SYNC_BEGUN_AFTER: Duration = Duration::from_millis(1_200);
-
-/// A write that leaves nothing behind, and that a full Redis accepts.
-pub(super) const TRIAL_WRITE: &str =
-    "#!lua flags=allow-oom\nredis.call('SET', KEYS[1], '')\nreturn redis.call('DEL', KEYS[1])";
 
 /// What an event must have reached before it is acknowledged to RabbitMQ.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,188 +31,148 @@ pub enum Durability {
     Disk,
     /// One replica, and its disk if the server supports that.
     Replica,
-    /// The memory of the primary, and of every replica that is connected or recently was.
+    /// The memory of every replica that is connected or recently was. Without replicas, the disk of the primary.
     Auto,
 }
 
-/// How the store confirms that events are durable. It depends on what the server supports.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum DurabilityCheck {
-    /// With `appendfsync always`, the server syncs every write before it replies. Only the settings are checked.
-    Settings,
-    /// The server confirms it with `WAIT` or `WAITAOF`.
-    Wait(Destination),
+impl Durability {
+    /// Whether every command that changes stored data refuses a server that cannot provide it. With `auto`, only the intake does.
+    pub(crate) fn is_strict(self) -> bool {
+        matches!(self, Self::Disk | Self::Replica)
+    }
 }
 
-/// What the server waits for.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Destination {
-    /// `WAITAOF 1 0`
-    Disk,
-    /// `WAITAOF 0 1`
-    ReplicaDisk,
-    /// `WAIT 1`
-    Replica,
+/// How the current primaries provide a durability.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Check {
+    /// The reply to a write is enough.
+    Reply,
+    /// `auto` waits for the replicas that all primaries have.
+    AllReplicas,
+    /// `auto` continues although a primary has neither its replica nor an append-only file.
+    ReplicaMissing,
+    /// A write is on disk after the next sync.
+    NextSync,
+    /// `replica` has the server confirm a write.
+    OneReplica(Destination),
 }
 
-impl DurabilityCheck {
-    /// Chooses the check for this server. `None` if no check is required. Fails if the server supports none.
-    pub async fn choose(connection: &mut Connection, durability: Durability) -> Result<Option<Self>> {
-        if matches!(durability, Durability::Memory | Durability::Auto) {
-            return Ok(None);
-        }
-        let appendonly = server_checks::setting(connection, "appendonly").await?;
-        let may_have_aof = appendonly.as_ref().is_none_or(|values| values.iter().all(|value| value == "yes"));
-        let has_waitaof = may_have_aof && server_checks::has_waitaof(connection).await?;
-        let never_syncs = server_checks::setting(connection, "appendfsync").await?.is_some_and(|it| it.contains("no"));
-        let has_waitaof = has_waitaof && !never_syncs;
+impl Check {
+    /// Asks the primaries, and changes nothing. The error is `Refused` if they cannot provide the durability.
+    pub async fn choose(
+        connector: &Connector,
+        connection: &mut Connection,
+        keys: &Keys,
+        durability: Durability,
+    ) -> Result<Self> {
         match durability {
-            Durability::Disk if has_waitaof => Ok(Some(Self::Wait(Destination::Disk))),
-            Durability::Disk if server_checks::syncs_every_write(connection).await? => Ok(Some(Self::Settings)),
-            Durability::Disk => Err(StoreError::Refused(
-                "RECADERO_DURABILITY=disk requires appendonly yes, and appendfsync always or, with Redis 7.2 (WAITAOF), \
-                 everysec"
-                    .to_owned(),
-            )),
-            // `WAITAOF` never succeeds if the replicas have no AOF. They usually have the same settings as the primary,
-            // so it is only used if the primary certainly has an AOF.
-            _ if has_waitaof && appendonly.is_some() => Ok(Some(Self::Wait(Destination::ReplicaDisk))),
-            _ => Ok(Some(Self::Wait(Destination::Replica))),
+            Durability::Memory => Ok(Self::Reply),
+            Durability::Auto => Self::for_auto(connector, connection, keys).await,
+            Durability::Disk => Self::for_disk(connection).await,
+            Durability::Replica => Self::for_replica(connection).await,
         }
     }
 
-    /// Waits until everything that was written over this connection is durable, on the primaries that store these keys.
-    ///
-    /// Each key is a counter, which is incremented first: `WAIT` and `WAITAOF` wait for the last write of their
-    /// connection, and return at once if there is none. A batch of duplicates writes nothing, although the first copies
-    /// may not be durable yet.
-    pub async fn confirm(self, connection: &Connection, counter_keys: &[String]) -> Result<()> {
-        let destination = match self {
-            Self::Wait(destination) => destination,
-            Self::Settings if server_checks::syncs_every_write(&mut connection.clone()).await? => return Ok(()),
-            Self::Settings => return Err(StoreError::NotDurable("appendfsync is no longer always".to_owned())),
-        };
-        let confirm = async |(primary, keys): (Primary, Vec<&str>)| {
-            let mut writes = Pipeline::new();
-            keys.into_iter().for_each(|key| _ = writes.cmd("INCR").arg(key));
-            match destination.wait(connection.clone(), &primary, writes).await {
-                Ok(true) => Ok(()),
-                Ok(false) => Err(StoreError::NotDurable(format!("the events are not {} yet", destination.place()))),
-                // For example, the AOF was disabled. Events wait in RabbitMQ until that is corrected.
-                Err(StoreError::Refused(cause)) => Err(StoreError::NotDurable(cause)),
-                Err(error) => Err(error),
+    async fn for_auto(connector: &Connector, connection: &mut Connection, keys: &Keys) -> Result<Self> {
+        let persistence = Persistence::read(connection).await?;
+        if persistence.has_replicas {
+            return Ok(Self::AllReplicas);
+        }
+        let cause = match persistence.file {
+            AppendOnlyFile::SyncedAtEachWrite => return Ok(Self::Reply),
+            AppendOnlyFile::SyncedEverySecond | AppendOnlyFile::SyncIsHidden => return Ok(Self::NextSync),
+            _ if expects_replicas(connector, connection, keys).await? => return Ok(Self::ReplicaMissing),
+            // A Redis that first learns of the file from its configuration starts empty.
+            AppendOnlyFile::Off => {
+                "Redis has neither an append-only file nor a replica, so a crash loses the events that wait in it. Run \
+                 `CONFIG SET appendonly yes`, and wait until `INFO persistence` shows aof_rewrite_in_progress:0. Only then \
+                 put `appendonly yes` into redis.conf, or Redis restarts empty. To accept the risk, set \
+                 RECADERO_DURABILITY=memory."
+            }
+            AppendOnlyFile::NotSynced => {
+                "Redis has no replica and does not always sync its append-only file, so a power failure loses confirmed \
+                 events. Run `CONFIG SET appendfsync everysec no-appendfsync-on-rewrite no`, and put both into redis.conf. \
+                 To accept the risk, set RECADERO_DURABILITY=memory."
+            }
+            AppendOnlyFile::Hidden => {
+                "Redis shows neither an append-only file nor a replica, and without them a crash loses the events that wait \
+                 in it. Allow the commands INFO and CONFIG GET. If your provider hides them, state that Redis has a replica \
+                 with RECADERO_DURABILITY=replica. To rely on the provider, set RECADERO_DURABILITY=memory."
             }
         };
-        try_join_all(connection.by_primary(counter_keys).into_iter().map(confirm)).await.map(drop)
+        Err(StoreError::Refused(cause.to_owned()))
     }
 
-    /// Tries whether every primary confirms a write. The settings do not show that: a server may hide them, or refuse a
-    /// command that it lists.
+    async fn for_disk(connection: &mut Connection) -> Result<Self> {
+        let needs = match Persistence::read(connection).await?.file {
+            AppendOnlyFile::SyncedAtEachWrite => return Ok(Self::Reply),
+            AppendOnlyFile::SyncedEverySecond => return Ok(Self::NextSync),
+            // The trial shows whether it syncs.
+            AppendOnlyFile::SyncIsHidden if server_checks::has_waitaof(connection).await? => return Ok(Self::NextSync),
+            AppendOnlyFile::SyncIsHidden => "CONFIG GET, to see that appendfsync is everysec or always",
+            AppendOnlyFile::Off | AppendOnlyFile::NotSynced | AppendOnlyFile::Hidden => {
+                "appendonly yes, appendfsync always or everysec, and no-appendfsync-on-rewrite no"
+            }
+        };
+        Err(StoreError::Refused(format!("RECADERO_DURABILITY=disk requires {needs}")))
+    }
+
+    /// `WAITAOF` never succeeds if the replicas have no append-only file. They usually have the same settings as the
+    /// primary, so it is used only if the primary certainly syncs one.
+    async fn for_replica(connection: &mut Connection) -> Result<Self> {
+        let file = Persistence::read(connection).await?.file;
+        let is_synced = matches!(file, AppendOnlyFile::SyncedAtEachWrite | AppendOnlyFile::SyncedEverySecond);
+        if is_synced && server_checks::has_waitaof(connection).await? {
+            Ok(Self::OneReplica(Destination::ReplicaDisk))
+        } else {
+            Ok(Self::OneReplica(Destination::Replica))
+        }
+    }
+
+    /// Tries whether every primary confirms a write as `disk` or `replica` requires. The settings do not show that: a server
+    /// may hide them, or refuse a command that it lists. The trial leaves nothing behind.
     ///
     /// # Errors
     /// `Refused` if it cannot work with this server, and `NotDurable` if a replica is missing.
-    pub async fn try_out(self, connection: &Connection, keys: &Keys, partitions: u16) -> Result<()> {
-        let Self::Wait(destination) = self else { return Ok(()) };
-        let try_out =
-            async |(primary, keys): (Primary, Vec<&str>)| destination.try_out(connection, &primary, keys[0]).await;
-        let keys = trial_keys(keys, partitions);
-        try_join_all(connection.by_primary(&keys).into_iter().map(try_out)).await.map(drop)
-    }
-}
-
-/// Tries whether `WAITAOF` of any primary confirms writes that are not on disk. With `appendfsync everysec`, Valkey 9.1
-/// and some versions of Redis do that whenever no sync is in progress or due. Their reply is true for the writes that are
-/// older than [`SYNC_BEGUN_AFTER`].
-async fn try_early_confirmation(connection: &Connection, trial_keys: &[String]) -> Result<bool> {
-    let confirms_early = async |(primary, keys): (Primary, Vec<&str>)| -> Result<bool> {
-        let began = Instant::now();
-        for _ in 0..2 {
-            Destination::Disk.try_out(connection, &primary, keys[0]).await?;
-            if began.elapsed() >= TWO_SYNCS_MIN {
-                return Ok(false);
+    pub async fn try_out(
+        self,
+        connection: &mut Connection,
+        keys: &Keys,
+        partitions: u16,
+        durability: Durability,
+    ) -> Result<()> {
+        let destination = match self {
+            Self::OneReplica(destination) => destination,
+            Self::NextSync if durability == Durability::Disk && server_checks::has_waitaof(connection).await? => {
+                Destination::Disk
             }
-        }
-        Ok(true)
-    };
-    Ok(try_join_all(connection.by_primary(trial_keys).into_iter().map(confirms_early)).await?.contains(&true))
+            _ => return Ok(()),
+        };
+        destination.try_out(connection, keys, partitions).await
+    }
 }
 
-/// A key for [`TRIAL_WRITE`] in each partition.
-fn trial_keys(keys: &Keys, partitions: u16) -> Vec<String> {
-    (0..partitions).map(|index| keys.of_partition(Partition(index), "trial")).collect()
-}
-
-impl Destination {
-    /// Tries whether a primary confirms a write to one of its keys.
-    async fn try_out(self, connection: &Connection, primary: &Primary, key: &str) -> Result<()> {
-        let mut write = Pipeline::new();
-        write.cmd("EVAL").arg(TRIAL_WRITE).arg(1).arg(key);
-        match self.wait(connection.clone(), primary, write).await {
-            Ok(true) => Ok(()),
-            Ok(false) | Err(StoreError::NotDurable(_)) => Err(self.unconfirmed(primary)),
-            Err(StoreError::Refused(cause)) => Err(self.refused(primary, &cause)),
-            Err(error) => Err(error),
+impl RedisStore {
+    /// Chooses the check for the current primaries, and takes in what they say about their replicas.
+    pub(crate) async fn choose_check(&self, connection: &mut Connection) -> Result<Check> {
+        let check = Check::choose(self.connections.connector(), connection, &self.keys, self.durability).await?;
+        if let Some(replication) = &self.replication {
+            replication.set_unprotected(check == Check::ReplicaMissing);
         }
-    }
-
-    /// Sends writes to a primary, and returns whether they have reached the destination in time. The error is `Refused`
-    /// if the server cannot wait for that.
-    async fn wait(self, mut connection: Connection, primary: &Primary, mut commands: Pipeline) -> Result<bool> {
-        // `WAITAOF` replies with two numbers: the primary's disk, and the disks of replicas.
-        let (name, copies, index): (_, &[u32], _) = match self {
-            Self::Disk => ("WAITAOF", &[1, 0], 0),
-            Self::ReplicaDisk => ("WAITAOF", &[0, 1], 1),
-            Self::Replica => ("WAIT", &[1], 0),
-        };
-        commands.cmd(name).arg(copies).arg(CONFIRMATION_TIMEOUT.as_millis().to_string());
-        let mut replies = connection.send_all_to(primary, commands).await.map_err(store_error)?;
-        let reply = replies.pop().unwrap_or(Ok(Value::Nil));
-        replies.into_iter().try_for_each(|write| write.map(drop).map_err(store_error))?;
-        let reply = reply.map_err(|error| match error.code() == Some("ERR") || is_command_unavailable(&error) {
-            true => StoreError::Refused(format!("{name} is refused: {}", error.to_string().trim())),
-            false => store_error(error),
-        })?;
-        let confirmed = match reply {
-            Value::Array(counts) => counts.into_iter().nth(index).map_or(Ok(0), number)?,
-            count => number(count)?,
-        };
-        Ok(confirmed > 0)
-    }
-
-    fn place(self) -> &'static str {
-        match self {
-            Self::Disk => "on disk",
-            Self::ReplicaDisk => "on a replica's disk",
-            Self::Replica => "on a replica",
-        }
-    }
-
-    /// The error of a trial that the server did not confirm in time.
-    fn unconfirmed(self, Primary { address, .. }: &Primary) -> StoreError {
-        let cause =
-            format!("a write to {address} was not {} within {} s", self.place(), CONFIRMATION_TIMEOUT.as_secs());
-        let advice = match self {
-            Self::Disk => {
-                let advice = "set appendfsync to everysec or always, and check the disk";
-                return StoreError::Refused(format!("RECADERO_DURABILITY=disk cannot work: {cause}; {advice}"));
+        match check {
+            Check::AllReplicas => {
+                if let Err(error) = record_replicas(connection, &self.keys).await {
+                    tracing::debug!(%error, "could not record that Redis has replicas; the next check tries again");
+                }
+                Ok(check)
             }
-            Self::ReplicaDisk => "connect a replica with appendonly yes and appendfsync everysec",
-            Self::Replica => "connect a replica",
-        };
-        StoreError::NotDurable(format!(
-            "RECADERO_DURABILITY=replica acknowledges no event: {cause}; {advice}, or use auto"
-        ))
-    }
-
-    /// The error of a trial that the server refused.
-    fn refused(self, Primary { address, .. }: &Primary, cause: &str) -> StoreError {
-        let (value, needs) = match self {
-            Self::Disk => ("disk", "appendonly yes and WAITAOF"),
-            Self::ReplicaDisk => ("replica", "WAITAOF"),
-            Self::Replica => ("replica", "WAIT"),
-        };
-        StoreError::Refused(format!(
-            "RECADERO_DURABILITY={value} requires {needs} on {address}, or else use auto: {cause}"
-        ))
+            // A process never begins to wait for the disks of replicas, which may have no append-only file although a new
+            // primary has one.
+            Check::OneReplica(_) => match *self.first_check.get_or_init(|| check) {
+                first @ Check::OneReplica(Destination::Replica) => Ok(first),
+                _ => Ok(check),
+            },
+            _ => Ok(check),
+        }
     }
 }

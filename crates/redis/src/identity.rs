@@ -25,6 +25,8 @@ use crate::connection::server_checks;
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// The same while no partition answers. Customers see what the server comes back with until the next check.
 const CHECK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// The same while the store never had a workspace. The intake begins with the check that finds one.
+const CHECK_UNUSED_EVERY: Duration = Duration::from_millis(250);
 
 /// What a check has found.
 #[derive(Default)]
@@ -75,7 +77,14 @@ impl RedisStore {
             if self.identities.is_lost() != is_lost || check.lost_writes_s >= Some(LOST_WRITES_REPORTED_S) {
                 return;
             }
-            tokio::time::sleep(if check.has_reply { CHECK_EVERY } else { CHECK_AGAIN_AFTER }).await;
+            let pause = if !check.has_reply {
+                CHECK_AGAIN_AFTER
+            } else if self.identities.has_had_workspace() {
+                CHECK_EVERY
+            } else {
+                CHECK_UNUSED_EVERY
+            };
+            tokio::time::sleep(pause).await;
         }
     }
 

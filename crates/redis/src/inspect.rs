@@ -9,14 +9,15 @@ use std::time::Duration;
 
 use recadero_core::clock::{Clock, millis};
 use recadero_core::observe::finding::{Finding, Severity};
-use recadero_core::store::Result;
+use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, ServerErrorKind};
 use tokio::time::Instant;
 
+pub use self::missing::{MissingSettings, missing_settings};
 use crate::connection::reply::{array, number, string};
 use crate::connection::server_checks::ServerInfo;
 use crate::connection::{Connection, Connector, is_command_unavailable, permissions, server_checks};
-use crate::durability::{Durability, DurabilityCheck};
+use crate::durability::{Check, Durability};
 use crate::encryption::check_stored_keys;
 use crate::membership::format::StoredFormat;
 use crate::open::{Options, UNUSED_DELIVERER};
@@ -96,7 +97,6 @@ impl Inspector {
                 let usage = memory::usage(info, options.policy.memory_max);
                 self.findings.extend(memory_findings::of_usage(usage, options.policy.backlog_borrow));
             }
-            self.findings.extend(missing::of_primaries(&infos, options.policy.memory_max));
         }
         if options.policy.backlog_borrow {
             let stored = StoredFormat::read(&mut self.connection, &self.keys).await.ok().flatten();
@@ -154,19 +154,28 @@ impl Inspector {
         Ok(())
     }
 
-    /// Tries what `RECADERO_DURABILITY` needs.
+    /// Tries what `RECADERO_DURABILITY` needs. [`missing_settings`] reports a server that cannot provide it.
     async fn check_durability(&mut self, options: &Options) -> Result<()> {
-        let tried = match DurabilityCheck::choose(&mut self.connection, options.durability).await {
-            Ok(Some(check)) => check.try_out(&self.connection, &self.keys, options.partitions).await,
-            Ok(None) if options.durability == Durability::Auto => return self.check_wait().await,
-            Ok(None) => return Ok(()),
-            Err(error) => Err(error),
+        let Self { connector, connection, keys, .. } = self;
+        let check = match Check::choose(connector, connection, keys, options.durability).await {
+            Err(StoreError::Refused(_)) => return Ok(()),
+            check => check?,
         };
-        match tried {
-            Ok(()) => self.add(Severity::Ok, "the server confirms writes as RECADERO_DURABILITY requires"),
-            Err(error) => self.add(Severity::Problem, error.to_string()),
+        if options.durability.is_strict() {
+            match check.try_out(connection, keys, options.partitions, options.durability).await {
+                Ok(()) => self.add(Severity::Ok, "the server confirms writes as RECADERO_DURABILITY requires"),
+                Err(error) => self.add(Severity::Problem, error.to_string()),
+            }
         }
-        Ok(())
+        if options.durability != Durability::Auto {
+            return Ok(());
+        }
+        match check {
+            Check::Reply | Check::NextSync => self.add(Severity::Ok, "events are acknowledged when they are on disk"),
+            Check::ReplicaMissing => self.add(Severity::Warning, replication::UNPROTECTED),
+            Check::AllReplicas | Check::OneReplica(_) => {}
+        }
+        self.check_wait().await
     }
 
     async fn check_wait(&mut self) -> Result<()> {
@@ -224,7 +233,7 @@ impl Inspector {
     }
 
     fn check_persistence(&mut self, info: &ServerInfo) {
-        let has_aof = missing::has_append_only_file(info);
+        let has_aof = info.field("aof_enabled") == Some("1");
         let is_failing = |name| info.field(name).is_some_and(|status| status != "ok");
         if has_aof && is_failing("aof_last_write_status") || is_failing("rdb_last_bgsave_status") {
             let advice = "free disk space, or correct the permissions of its directory";

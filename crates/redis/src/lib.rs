@@ -85,8 +85,8 @@ mod schema;
 mod scripts;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -105,8 +105,8 @@ use self::admin::writers::Writers;
 use self::connection::reply::{array, string};
 pub use self::connection::{Access, Address};
 use self::connection::{ConnectionPool, ScriptCall};
+use self::durability::Check;
 pub use self::durability::Durability;
-use self::durability::required::RequiredDurability;
 pub use self::encryption::reencrypt::Rotation;
 pub use self::encryption::{Encryption, EncryptionKey};
 use self::failures::Failures;
@@ -115,7 +115,7 @@ use self::identity::Identities;
 pub use self::identity::adoption::Adoption;
 #[doc(hidden)]
 pub use self::identity::survey::{Survey, survey};
-pub use self::inspect::inspect;
+pub use self::inspect::{MissingSettings, inspect, missing_settings};
 use self::maintenance::borrowing::LimitReadings;
 use self::membership::format::Registration;
 pub use self::open::Options;
@@ -144,8 +144,9 @@ pub struct RedisStore {
     spans_partitions: bool,
     /// False only in tests: see [`Self::without_fast_paths`].
     tries_fast_paths: bool,
-    /// How appends are confirmed with the durabilities `disk` and `replica`.
-    required_durability: Option<Arc<RequiredDurability>>,
+    durability: Durability,
+    /// The check that was chosen first for the durability `replica`.
+    first_check: Arc<OnceLock<Check>>,
     /// Confirms the changes of users with the durabilities `auto` and `replica`, and appends with `auto`.
     replication: Option<Arc<Replication>>,
     _watch: Arc<DropGuard>,

@@ -76,6 +76,10 @@ impl MembershipStore for RedisStore {
         self.identities.is_lost()
     }
 
+    fn awaits_first_workspace(&self) -> bool {
+        !self.identities.has_had_workspace()
+    }
+
     async fn watch_data(&self, is_lost: bool) {
         self.watch_identities(is_lost).await;
     }

@@ -41,7 +41,8 @@ pub use self::old_processes::OldProcesses;
 use self::writer::{Run, Writer};
 use crate::Options;
 use crate::connection::{Connection, Connector, server_checks};
-use crate::durability::DurabilityCheck;
+use crate::durability::Check;
+use crate::durability::disk_sync::DiskSyncs;
 use crate::encryption::{Encryption, check_stored_keys, register_key};
 use crate::membership::format::{OldKeysState, StoredFormat, check_served};
 use crate::replication::Replication;
@@ -61,7 +62,7 @@ pub struct Migration {
     partitions: u16,
     encryption: Encryption,
     replication: Replication,
-    durability_check: Option<DurabilityCheck>,
+    durability_check: Check,
 }
 
 /// What the operator has decided.
@@ -135,7 +136,11 @@ impl Migration {
         if let Some(stored) = StoredFormat::read(&mut connection, &keys).await? {
             stored.check_partitions(partitions)?;
         }
-        let durability_check = DurabilityCheck::choose(&mut connection, durability).await?;
+        let durability_check = if durability.is_strict() {
+            Check::choose(&connector, &mut connection, &keys, durability).await?
+        } else {
+            Check::Reply
+        };
         let replication = Replication::new(Telemetry::default());
         Ok(Self { connector, connection, keys, partitions, encryption, replication, durability_check })
     }
@@ -320,8 +325,9 @@ impl Migration {
             self.replication.confirm(&self.connector, &self.connection, &counters).await?;
         }
         match self.durability_check {
-            Some(check) => check.confirm(&self.connection, &counters).await,
-            None => Ok(()),
+            Check::OneReplica(destination) => destination.confirm(&self.connection, &counters).await,
+            Check::NextSync => DiskSyncs::default().next(&self.connection).await,
+            Check::Reply | Check::AllReplicas | Check::ReplicaMissing => Ok(()),
         }
     }
 

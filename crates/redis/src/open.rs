@@ -14,8 +14,7 @@ use recadero_core::store::{Result, StoreError};
 use crate::admin::writers::Writers;
 use crate::connection::reply::{array, array_of, string};
 use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks};
-use crate::durability::required::RequiredDurability;
-use crate::durability::{Durability, DurabilityCheck};
+use crate::durability::{Check, Durability};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
 use crate::identity::Identities;
 use crate::membership::format::{Registration, StoredFormat};
@@ -103,6 +102,10 @@ impl RedisStore {
         let checks = async {
             server_checks::check_eviction_policy(&mut connection).await?;
             check_stored_keys(&mut connection, &keys, &encryption).await?;
+            if options.durability.is_strict() {
+                // This refuses an unsuitable server. Each appender makes its own choice.
+                Check::choose(&connector, &mut connection, &keys, options.durability).await?;
+            }
             let format = if may_write {
                 StoredFormat::read_or_start(&mut connection, &keys, options.partitions).await?
             } else {
@@ -115,8 +118,6 @@ impl RedisStore {
             }
             // Another process may have registered a different key with the same id at the same time.
             check_stored_keys(&mut connection, &keys, &encryption).await?;
-            // This refuses an unsuitable server. Each appender makes its own choice.
-            DurabilityCheck::choose(&mut connection, options.durability).await?;
             let (channel, channels) = (keys.ready_channel(UNUSED_DELIVERER), keys.all());
             permissions::warn_if_missing(&connector, &mut connection, &channel, &channels).await?;
             let all_partitions = keys.all_partitions(options.partitions);
@@ -130,7 +131,6 @@ impl RedisStore {
         let waits_for_replicas = matches!(options.durability, Durability::Auto | Durability::Replica);
         let replication = waits_for_replicas.then(|| Arc::new(Replication::new(telemetry.clone())));
         let watch = watch::start(connections.clone(), replication.clone(), options.durability == Durability::Auto);
-        let required_durability = RequiredDurability::new(options.durability, &keys, options.partitions).map(Arc::new);
         Ok(Self {
             keys,
             connections,
@@ -146,7 +146,8 @@ impl RedisStore {
             policy: Arc::new(options.policy),
             partitions: options.partitions,
             encryption,
-            required_durability,
+            durability: options.durability,
+            first_check: Arc::default(),
             tries_fast_paths: true,
             writers: Writers::default(),
             scans: Arc::default(),
@@ -160,17 +161,16 @@ impl RedisStore {
         })
     }
 
-    /// Tries whether the server makes a write as durable as `disk` or `replica` requires.
+    /// Tries whether the server makes a write as durable as `RECADERO_DURABILITY` requires.
     ///
     /// # Errors
     /// - `Refused`, with one line that says what to change, if it cannot work with this server
     /// - `NotDurable`, if it will work once a replica is connected
     /// - `Unavailable`, if it is worth trying again
     pub async fn try_durability(&self) -> Result<()> {
-        let Some(required) = &self.required_durability else { return Ok(()) };
         let mut connection = self.connections.connector().connect().await?;
-        let confirmation = required.choose(&mut connection).await?;
-        confirmation.check.try_out(&connection, &self.keys, self.partitions).await
+        let check = self.choose_check(&mut connection).await?;
+        check.try_out(&mut connection, &self.keys, self.partitions, self.durability).await
     }
 
     /// Deletes all keys with the prefix, even if other processes use them. For benchmarks; does not support a Cluster.

@@ -47,6 +47,9 @@ const ALONE_FOR: Duration = Duration::from_secs(3);
 /// because it repeats one that is not replicated yet. A full Redis accepts this script.
 const MARK: &str = "#!lua flags=allow-oom\nreturn redis.call('INCR', KEYS[1])";
 
+/// What it means if a primary has neither its replica nor an append-only file, and what to do.
+pub(super) const UNPROTECTED: &str = "a primary has neither its replica nor a synced append-only file, so a crash loses events; restore the replica, or run `CONFIG SET appendonly yes`";
+
 /// The replicas of all primaries.
 pub(super) struct Replication {
     state: Mutex<State>,
@@ -63,6 +66,8 @@ struct State {
     /// Whether `WAIT` and `INFO` are refused. `None` until they were tried.
     is_refused: Option<bool>,
     is_replica_missing: bool,
+    /// Whether a primary has neither its replica nor an append-only file. The process may never have seen that replica.
+    is_unprotected: bool,
 }
 
 /// How far a write is.
@@ -77,6 +82,13 @@ enum Progress {
 impl Replication {
     pub fn new(telemetry: Telemetry) -> Self {
         Self { state: Mutex::default(), started_at: Instant::now(), telemetry }
+    }
+
+    /// Records whether a primary has neither its replica nor an append-only file. That ends when all have a replica.
+    pub fn set_unprotected(&self, is_unprotected: bool) {
+        let mut state = self.state.lock();
+        state.is_unprotected = is_unprotected;
+        self.report_missing(&mut state);
     }
 
     /// Whether writes have to be confirmed.
@@ -139,6 +151,9 @@ impl Replication {
         // Under Sentinels, a replica can connect and be promoted between two observations.
         let is_alone = is_settled && !connector.has_sentinels() && state.primaries.values().all(Replicas::is_empty);
         state.alone_at = is_alone.then_some(began_at);
+        if state.primaries.values().all(|replicas| replicas.awaited() > 0) {
+            state.is_unprotected = false;
+        }
         self.report_missing(&mut state);
         steps.into_iter().try_for_each(|step| step.map(drop))
     }
@@ -253,6 +268,7 @@ impl Replication {
                 replicas.missing()
             )
         });
+        let detail = detail.or_else(|| state.is_unprotected.then(|| UNPROTECTED.to_owned()));
         let is_open = detail.is_some();
         if std::mem::replace(&mut state.is_replica_missing, is_open) != is_open {
             let gap = DurabilityGap::ReplicaMissing;

@@ -75,7 +75,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
         "key",
         "hash",
         "counters, identity, token generation, the state of the sets of seen ids, the report on its memory, the state of \
-         its visits, and until when expiry is suspended",
+         its visits, whether it has had a workspace, and until when expiry is suspended",
     ),
     ("due_healthy", "sorted set", "healthy lanes that are due, by time in ms"),
     ("due_suspect", "sorted set", "suspect lanes that are due, by time in ms"),

@@ -101,7 +101,7 @@ impl SchemaChecks {
 
 impl Sink for SchemaChecks {
     fn record(&self, event: &TelemetryEvent<'_>) {
-        if let TelemetryEvent::Received { event } = event
+        if let TelemetryEvent::Appended { event } = event
             && self.types.description(event.event_type.as_str()).is_some_and(|it| it.schema.is_some())
             && !self.try_queue(event)
         {
@@ -206,7 +206,7 @@ mod tests {
             ("d", 0, r#"{"text":"\ud83d"}"#),
         ] {
             let event = event(id, KNOWN_EVENT_TYPES[known].event_type, body);
-            checks.record(&TelemetryEvent::Received { event: &event });
+            checks.record(&TelemetryEvent::Appended { event: &event });
         }
         for expected in ["b breaks /$defs/contact/properties/id/type", "d is unchecked"] {
             assert_eq!(results.recv_timeout(Duration::from_secs(10)).as_deref(), Ok(expected));

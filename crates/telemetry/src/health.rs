@@ -17,6 +17,7 @@ use axum::{Json, Router};
 use parking_lot::Mutex;
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
 use recadero_core::roles::Roles;
+use recadero_core::store::identity::NO_WORKSPACES;
 use serde::Serialize;
 
 use crate::metrics;
@@ -78,7 +79,7 @@ pub struct Missing {
     /// - `store` or `broker`: there is no connection.
     /// - `service`: the process is shutting down.
     /// - `rejected`: messages cannot be published to `recadero.rejected`.
-    /// - `intake`: the store does not accept events, for example because it is full.
+    /// - `intake`: the store does not accept events, for example because it is full or never had a workspace.
     /// - `partitions`: some partitions of the store are damaged or down.
     /// - `data`: the store has lost its data. The process stays ready, so that administrators reach the API.
     pub what: &'static str,
@@ -179,6 +180,8 @@ impl Sink for Health {
             TelemetryEvent::Intake { detail, .. } => {
                 self.state.lock().intake = Some(detail.unwrap_or("events stay in RabbitMQ").to_owned());
             }
+            TelemetryEvent::NoWorkspaces { .. } => self.state.lock().intake = Some(NO_WORKSPACES.to_owned()),
+            TelemetryEvent::FirstWorkspace => self.state.lock().intake = None,
             TelemetryEvent::PartitionsPolled { failed } => self.state.lock().failed_partitions = *failed,
             TelemetryEvent::DataLost { loss } => self.state.lock().is_data_lost = loss.is_some(),
             _ => {}

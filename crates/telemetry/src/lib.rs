@@ -8,6 +8,5 @@ pub mod health;
 pub mod ignored_types;
 pub mod log;
 pub mod metrics;
-pub mod no_workspaces;
 pub mod otlp;
 pub mod working_roles;

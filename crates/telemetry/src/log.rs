@@ -31,6 +31,7 @@ use recadero_core::reporting::notice::{DisableReason, DropReason};
 use recadero_core::store::StoreError;
 use recadero_core::store::damage::StorePart;
 use recadero_core::store::format::FORMAT_NEWEST;
+use recadero_core::store::identity::NO_WORKSPACES;
 use tracing::{debug, error, info, trace, warn};
 use tracing_subscriber::Layer as _;
 use tracing_subscriber::filter::ParseError;
@@ -102,7 +103,6 @@ pub struct LogSink {
     /// By whether the step was ahead.
     clock_steps: LineLimiter<bool>,
     shortened_waits: LineLimiter<()>,
-    no_workspaces: LineLimiter<()>,
     history_cuts: LineLimiter<()>,
     evicted_drops: LineLimiter<EndpointId>,
     archive_losses: LineLimiter<()>,
@@ -348,15 +348,9 @@ impl Sink for LogSink {
                     count, "stored waits shortened: Redis' clock has stepped back, or a limit was lowered"
                 );
             }
-            TelemetryEvent::NoWorkspaces { events: 0 } => info!("the store has a workspace"),
-            TelemetryEvent::NoWorkspaces { events } => {
-                let Some(count) = self.no_workspaces.record((), *events) else { return };
-                warn!(
-                    count,
-                    "events are discarded as unmatched: the store has no workspace; check RECADERO_REDIS_URL and \
-                     RECADERO_REDIS_PREFIX"
-                );
-            }
+            TelemetryEvent::NoWorkspaces { has_waiting_events: false } => info!("{NO_WORKSPACES}"),
+            TelemetryEvent::NoWorkspaces { has_waiting_events: true } => warn!("{NO_WORKSPACES}"),
+            TelemetryEvent::FirstWorkspace => info!("the store has a workspace"),
             TelemetryEvent::HistoryCut { rows, payloads } => {
                 let Some(count) = self.history_cuts.record((), rows + payloads) else { return };
                 warn!(count, "Redis memory above 70 %: deleting old rows of logs and kept payloads");
@@ -378,6 +372,7 @@ impl Sink for LogSink {
             }
             // An event that was received has a line about what became of it.
             TelemetryEvent::Received { .. }
+            | TelemetryEvent::Appended { .. }
             | TelemetryEvent::SchemaUnchecked { .. }
             | TelemetryEvent::Inflight { .. }
             | TelemetryEvent::Queue { .. }

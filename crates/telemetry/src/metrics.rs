@@ -455,11 +455,12 @@ impl Sink for Metrics {
             | TelemetryEvent::PassedOver { .. }
             | TelemetryEvent::Gauges { .. }
             | TelemetryEvent::ClockStepped { .. }
+            | TelemetryEvent::FirstWorkspace
             | TelemetryEvent::NoWorkspaces { .. } => {
                 self.stored_data.record(event);
             }
             TelemetryEvent::EgressOutages { faults } => self.egress.set(faults),
-            TelemetryEvent::PartitionsPolled { .. } => {}
+            TelemetryEvent::PartitionsPolled { .. } | TelemetryEvent::Appended { .. } => {}
             TelemetryEvent::ArchiveBacklog { .. }
             | TelemetryEvent::Archived { .. }
             | TelemetryEvent::ArchiveLost { .. }

@@ -37,6 +37,7 @@ pub fn options(options: ServeOptions, name: &str, plan: &Plan) -> ServeOptions {
     let event_types = plan.event_types().map(|event_type| event_type.to_string()).collect::<Vec<_>>().join(",");
     let options = options.with([
         ("roles", "router,deliverer,notifier"),
+        ("run-without", "archive,encryption,mail,memory-limit"),
         ("amqp-exchange", name),
         ("sources-file", ""),
         ("declare", "true"),

@@ -17,7 +17,7 @@ use crate::service::{Service, TIMEOUT, with_servers};
 const WARNING: &str = "incomplete setup";
 
 /// Runs `doctor`, and returns its exit status and the texts of its findings with this severity.
-async fn doctor(severity: &str, variables: &[(&str, &str)]) -> (i32, Vec<String>) {
+pub(super) async fn doctor(severity: &str, variables: &[(&str, &str)]) -> (i32, Vec<String>) {
     let closed = Port::take();
     let address = format!("127.0.0.1:{}", closed.number());
     let defaults = [
@@ -35,7 +35,12 @@ async fn doctor(severity: &str, variables: &[(&str, &str)]) -> (i32, Vec<String>
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn serve_starts_with_the_same_warnings_as_doctor_prints() {
-    let variables = [("RECADERO_PRESET", "general"), ("RECADERO_PUBLIC_URL", "https://hooks.example/console/")];
+    let closed = Port::take();
+    let variables = [
+        ("RECADERO_PRESET", "general"),
+        ("RECADERO_PUBLIC_URL", "https://hooks.example/console/"),
+        ("HTTPS_PROXY", &format!("http://127.0.0.1:{}", closed.number())),
+    ];
     let (service, receiver) = (Service::start(&variables).await, Receiver::ok().await);
     service.call("POST", "/v1/workspaces/acme/endpoints", json!({"url": receiver.url(), "events": ["*"]})).await;
     let process = service.start_another(&variables).await;
@@ -48,9 +53,7 @@ async fn serve_starts_with_the_same_warnings_as_doctor_prints() {
     let beginnings = [
         "RECADERO_PUBLIC_URL ends in /console",
         "RECADERO_TOKEN_KEYS is not set",
-        "RECADERO_SMTP_URL is not set",
-        "the append-only file is off",
-        "maxmemory is not set",
+        "HTTPS_PROXY is set, but deliveries do not use it",
         "no address or channel gets the notices of 1 workspace with endpoints (acme)",
     ];
     let log = process.log();

@@ -32,7 +32,7 @@ fn repeats(receiver: &Receiver, tenant: usize) -> usize {
 async fn killing_a_cluster_primary_loses_at_most_what_its_replica_lacked() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (mut cluster, rabbit) = tokio::join!(RedisCluster::start(), Rabbit::shared());
-    let process = Installation::new(&cluster.urls(), rabbit.url()).serve().await;
+    let process = Installation::durable(&cluster.urls(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let mut primaries = Vec::new();
     for tenant in 0..LANES.len() {
@@ -77,7 +77,7 @@ async fn killing_a_cluster_primary_loses_at_most_what_its_replica_lacked() {
 async fn slots_that_move_under_traffic_lose_and_repeat_nothing() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (cluster, rabbit) = tokio::join!(RedisCluster::start(), Rabbit::shared());
-    let process = Installation::new(&cluster.urls(), rabbit.url()).serve().await;
+    let process = Installation::durable(&cluster.urls(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::endless(LANES.len()));
     receiver.wait_for(200, TIMEOUT).await;

@@ -23,7 +23,7 @@ async fn a_full_disk_pauses_the_intake_until_there_is_room() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (redis, rabbit) =
         tokio::join!(Redis::start(Options { aof: Aof::Everysec, ..Options::default() }), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_AMQP_PREFETCH", "64");
+    let installation = Installation::durable(&redis.url(), rabbit.url()).with("RECADERO_AMQP_PREFETCH", "64");
     let process = installation.serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let plan = TrafficPlan { filler: 1 << 10, ..TrafficPlan::new(LANES.len(), sized(1_000, 10_000)) };
@@ -62,7 +62,7 @@ async fn acknowledged_events_survive_when_redis_exits_on_a_full_disk() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (mut redis, rabbit) =
         tokio::join!(Redis::start(Options { aof: Aof::Always, ..Options::default() }), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_DURABILITY", "disk");
+    let installation = Installation::durable(&redis.url(), rabbit.url()).with("RECADERO_DURABILITY", "disk");
     let process = installation.serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let plan = TrafficPlan { filler: 1 << 10, ..TrafficPlan::new(LANES.len(), sized(1_000, 10_000)) };
@@ -84,13 +84,20 @@ async fn acknowledged_events_survive_when_redis_exits_on_a_full_disk() {
     assert_eq!(findings.repeats, 0, "{findings}");
 }
 
-/// Simulates a power failure of Redis and Recadero while at least `unsynced` bytes of the append-only file are not on
-/// disk. Returns the number of lost events.
-async fn lose_power(aof: Aof, durability: &str, unsynced: u64) -> usize {
+/// What loses power.
+#[derive(PartialEq)]
+enum Machine {
+    OfRedis,
+    OfBoth,
+}
+
+/// Simulates a power failure while at least `unsynced` bytes of the append-only file are not on disk. Returns the number of
+/// lost events.
+async fn lose_power(machine: Machine, aof: Aof, durability: &str, unsynced: u64) -> usize {
     let receiver = Receiver::start(|_| Response::ok().after(ms(50))).await;
     let options = Options { aof, faulty_disk: true, ..Options::default() };
     let (mut redis, rabbit) = tokio::join!(Redis::start(options), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_DURABILITY", durability);
+    let installation = Installation::durable(&redis.url(), rabbit.url()).with("RECADERO_DURABILITY", durability);
     let mut process = installation.serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     // The endpoints must not be lost, only events.
@@ -106,12 +113,16 @@ async fn lose_power(aof: Aof, durability: &str, unsynced: u64) -> usize {
         .await;
 
     redis.kill();
-    process.kill9();
+    if machine == Machine::OfBoth {
+        process.kill9();
+    }
     let bytes = redis.truncate_unsynced();
     let arrived = receiver.count();
     let published_during_fault = !traffic.is_finished();
     redis.restart().await;
-    process.restart().await;
+    if machine == Machine::OfBoth {
+        process.restart().await;
+    }
 
     let mut ledger = traffic.finish().await;
     if durability == "memory" {
@@ -132,20 +143,32 @@ async fn lose_power(aof: Aof, durability: &str, unsynced: u64) -> usize {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_by_appendfsync_always_keeps_acknowledged_events_after_a_power_failure() {
-    assert_eq!(lose_power(Aof::Always, "disk", 0).await, 0);
+    assert_eq!(lose_power(Machine::OfBoth, Aof::Always, "disk", 0).await, 0);
 }
 
-#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn disk_by_waitaof_keeps_acknowledged_events_after_a_power_failure() {
-    assert_eq!(lose_power(Aof::Everysec, "disk", 0).await, 0);
+async fn disk_by_everysec_keeps_acknowledged_events_after_a_power_failure() {
+    assert_eq!(lose_power(Machine::OfBoth, Aof::Everysec, "disk", UNSYNCED_BYTES).await, 0);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn by_default_a_power_failure_of_redis_and_recadero_loses_no_confirmed_event() {
+    assert_eq!(lose_power(Machine::OfBoth, Aof::Everysec, "auto", UNSYNCED_BYTES).await, 0);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn by_default_a_power_failure_of_redis_alone_loses_no_confirmed_event_and_keeps_the_order() {
+    assert_eq!(lose_power(Machine::OfRedis, Aof::Everysec, "auto", UNSYNCED_BYTES).await, 0);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn memory_loses_unsynced_events_in_a_power_failure() {
     assert!(
-        lose_power(Aof::Everysec, "memory", UNSYNCED_BYTES).await > 0,
+        lose_power(Machine::OfBoth, Aof::Everysec, "memory", UNSYNCED_BYTES).await > 0,
         "no event was lost, so the tests of `disk` are not meaningful"
     );
 }

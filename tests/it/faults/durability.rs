@@ -7,7 +7,7 @@ use super::installation::{Installation, QUEUE, create_endpoints, metric, queue_d
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, sized};
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::run;
+use crate::rig::recadero::{PARTITIONS, run};
 use crate::rig::receiver::Receiver;
 use crate::rig::redis::{Aof, Options, Redis};
 use crate::rig::until;
@@ -34,9 +34,9 @@ async fn disk_by_appendfsync_always_keeps_acknowledged_events_after_a_kill() {
         .await;
 }
 
-#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn disk_by_waitaof_keeps_acknowledged_events_after_a_kill() {
+async fn disk_by_everysec_keeps_acknowledged_events_after_a_kill() {
     let redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
     disk_keeps_acknowledged_events_after_a_kill(redis).await;
 }
@@ -65,14 +65,10 @@ async fn disk_keeps_acknowledged_events_after_a_kill(mut redis: Redis) {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_on_a_server_that_cannot_promise_it_is_refused_at_the_start() {
-    let everysec = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
+    let never_syncs = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "no"]).await;
     let nothing = Redis::start(Options::default()).await;
-    let everysec_is_accepted = everysec.has_waitaof().await;
     let mut refused = 0;
-    for redis in [&everysec, &nothing] {
-        if everysec_is_accepted && redis.port() == everysec.port() {
-            continue; // With WAITAOF, `everysec` is sufficient.
-        }
+    for redis in [&never_syncs, &nothing] {
         let url = redis.url();
         let variables = [
             ("RECADERO_REDIS_URL", url.as_str()),
@@ -83,11 +79,57 @@ async fn disk_on_a_server_that_cannot_promise_it_is_refused_at_the_start() {
         ];
         let (status, output) = run(&["serve"], &variables).await;
         assert_eq!(status, 2, "{output}");
-        assert_eq!(output.trim_end().lines().count(), 1, "the error is one line: {output}");
         assert!(output.contains("RECADERO_DURABILITY=disk") && output.contains("appendfsync always"), "{output}");
         refused += 1;
     }
     report(&[("servers refused", refused.into())]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn by_default_events_wait_in_rabbitmq_while_a_single_server_has_no_append_only_file() {
+    let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
+    let redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
+    let process = Installation::durable(&redis.url(), rabbit.url()).serve().await;
+    create_endpoints(&process, &receiver, &LANES).await;
+    redis.cli(&["CONFIG", "SET", "appendonly", "no"]).await;
+    let ledger = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), 40)).finish().await;
+    until("the intake stops", TIMEOUT, async || metric(&process, "intake_stopped", "durability").await == 1.0).await;
+    assert_eq!(metric(&process, "events_received_total", "").await, 0.0);
+
+    redis.cli(&["CONFIG", "SET", "appendonly", "yes"]).await;
+    until("all are acknowledged", TIMEOUT, async || metric(&process, "events_received_total", "").await == 40.0).await;
+    assert_eq!(metric(&process, "intake_stopped", "").await, 0.0);
+    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    until_idle(&process, LANES.len()).await;
+    ledger.verify(&receiver, &LANES).report(&[]);
+}
+
+/// A router of format 8 holds 512 events. If it took over more than that and stopped, RabbitMQ would reorder them.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_router_holds_more_than_512_events_only_after_migrate() {
+    let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
+    let redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "8", "partitions", &PARTITIONS]).await;
+    let installation = Installation::durable(&redis.url(), rabbit.url());
+    let process = installation.serve().await;
+    create_endpoints(&process, &receiver, &LANES).await;
+    // Without its file, Redis lets no event be acknowledged.
+    redis.cli(&["CONFIG", "SET", "appendonly", "no"]).await;
+    let ledger = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), 800)).finish().await;
+    until("the router holds 512 events", TIMEOUT, async || queue_depth(&rabbit, QUEUE).await == 800 - 512).await;
+
+    let (status, output) = run(&["migrate"], &installation.variables()).await;
+    assert_eq!(status, 0, "{output}");
+    until("the router holds all events", TIMEOUT, async || queue_depth(&rabbit, QUEUE).await == 0).await;
+    assert_eq!(metric(&process, "events_received_total", "").await, 0.0);
+    redis.cli(&["CONFIG", "SET", "appendonly", "yes"]).await;
+    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    until_idle(&process, LANES.len()).await;
+    let findings = ledger.verify(&receiver, &LANES);
+    findings.report(&[]);
+    assert_eq!(findings.repeats, 0, "{findings}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

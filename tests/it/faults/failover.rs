@@ -42,7 +42,7 @@ async fn a_primary_that_sentinels_replace_under_traffic_loses_at_most_what_its_r
     let replica = start_replica(primary.port()).await;
     until_in_sync(&primary).await;
     let sentinel = Sentinel::start(&primary).await;
-    let process = Installation::new(&sentinel.url(), rabbit.url()).serve().await;
+    let process = Installation::durable(&sentinel.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::endless(LANES.len()));
     receiver.wait_for(400, TIMEOUT).await;
@@ -79,7 +79,7 @@ async fn a_fail_over_to_a_lagging_replica_loses_what_it_lacked_and_nothing_else(
     // One proxy for replication, and one for the process.
     let (feed, address) = (Proxy::to(primary.port()).await, Proxy::to(primary.port()).await);
     let replica = start_replica(feed.port()).await;
-    let installation = Installation::new(&format!("redis://127.0.0.1:{}", address.port()), rabbit.url());
+    let installation = Installation::durable(&format!("redis://127.0.0.1:{}", address.port()), rabbit.url());
     let installation = installation.with("RECADERO_DURABILITY", "memory");
     let process = installation.serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
@@ -129,7 +129,7 @@ async fn caches_do_not_serve_changes_that_a_failover_has_lost() {
     let mut primary = Redis::start(Options::default()).await;
     let (feed, address) = (Proxy::to(primary.port()).await, Proxy::to(primary.port()).await);
     let replica = start_replica(feed.port()).await;
-    let installation = Installation::new(&format!("redis://127.0.0.1:{}", address.port()), rabbit.url());
+    let installation = Installation::durable(&format!("redis://127.0.0.1:{}", address.port()), rabbit.url());
     let process = installation.with("RECADERO_DURABILITY", "memory").serve().await;
     let publisher = Publisher::connect(rabbit.url()).await;
     set_plan(&process, "w").await;

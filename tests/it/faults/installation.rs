@@ -32,6 +32,11 @@ impl Installation {
             .with("RECADERO_LOG", "info")
     }
 
+    /// The same with the default durability, for a Redis with an append-only file or replicas.
+    pub fn durable(redis: &str, amqp: &str) -> Self {
+        Self::new(redis, amqp).with("RECADERO_DURABILITY", "auto")
+    }
+
     /// For tests in which each of several processes must get work. With few partitions, one can own those of all workspaces.
     pub fn with_many_partitions(self) -> Self {
         self.with("RECADERO_PARTITIONS", "64")

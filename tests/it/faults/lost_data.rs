@@ -35,7 +35,7 @@ impl Site {
     async fn start() -> Self {
         let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
         let redis = Redis::start(Options { aof: Aof::Always, ..Options::default() }).await;
-        let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_TOKEN_KEYS", ADMIN_TOKEN);
+        let installation = Installation::durable(&redis.url(), rabbit.url()).with("RECADERO_TOKEN_KEYS", ADMIN_TOKEN);
         let process = installation.serve().await;
         create_endpoints(&process, &receiver, &LANES).await;
         Self { redis, rabbit, receiver, installation, process }
@@ -267,7 +267,7 @@ async fn a_failover_to_a_replica_that_is_far_behind_sets_no_mark() {
     let (receiver, rabbit, primary) = (Receiver::ok().await, Rabbit::shared().await, Redis::start_with(&[]).await);
     let replica = Redis::start(Options { replica_of: Some(primary.port()), ..Options::default() }).await;
     let proxy = Proxy::to(primary.port()).await;
-    let installation = Installation::new(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url());
+    let installation = Installation::durable(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url());
     let process = installation.with("RECADERO_DURABILITY", "memory").serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     primary.cli(&["SET", "replicated", "1"]).await;
@@ -293,7 +293,7 @@ async fn one_empty_shard_is_noticed_even_if_no_process_ran() {
     let receiver = Receiver::ok().await;
     let (mut cluster, rabbit) =
         tokio::join!(RedisCluster::start_without_replicas(&["--appendonly", "yes"]), Rabbit::shared());
-    let mut process = Installation::new(&cluster.urls(), rabbit.url()).serve().await;
+    let mut process = Installation::durable(&cluster.urls(), rabbit.url()).serve().await;
     let lanes = [1; 12];
     create_endpoints(&process, &receiver, &lanes).await;
     assert_eq!(process.term(TIMEOUT).await, 0);
@@ -377,7 +377,7 @@ async fn neither_an_empty_replica_nor_an_unacknowledged_append_is_evidence_of_a_
             Redis::start(Options { replica_of: returns_as_replica.then(|| nowhere.number()), ..Options::default() })
                 .await;
         let proxy = Proxy::to(primary.port()).await;
-        let process = Installation::new(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url()).serve().await;
+        let process = Installation::durable(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url()).serve().await;
         create_endpoints(&process, &receiver, &LANES).await;
         tokio::time::sleep(CHECKS).await;
         replica.cli(&["REPLICAOF", "NO", "ONE"]).await;

@@ -89,7 +89,7 @@ async fn behind_haproxy_a_dead_replica_is_awaited_for_thirty_seconds_only_if_sen
         let _sentinel = if has_sentinel { Some(Sentinel::start_with(servers[0].port(), patience).await) } else { None };
         let (proxy, receiver, rabbit) = tokio::join!(Haproxy::start(&servers, 60), Receiver::ok(), Rabbit::shared());
         let installation =
-            Installation::new(&proxy.url(), rabbit.url()).with("RECADERO_NAME_SERVERS", &start_name_server());
+            Installation::durable(&proxy.url(), rabbit.url()).with("RECADERO_NAME_SERVERS", &start_name_server());
         let process = installation.serve().await;
         create_endpoints(&process, &receiver, &[1]).await;
         let (_, findings) = run(&["doctor", "--management-url", &receiver.url()], &installation.variables()).await;
@@ -126,7 +126,7 @@ async fn start_router_during_failover(replicas: usize) {
     let previous = servers[0].port();
     let sentinel = Sentinel::start_with(previous, "sentinel down-after-milliseconds main 30000").await;
     let (proxy, receiver, rabbit) = tokio::join!(Proxy::to(previous), Receiver::ok(), Rabbit::shared());
-    let installation = Installation::new(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url());
+    let installation = Installation::durable(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url());
     let mut process = installation.serve().await;
     create_endpoints(&process, &receiver, &[1]).await;
     process.term(TIMEOUT).await;
@@ -239,7 +239,7 @@ async fn with_backlog(redis_url: &str, failovers: usize, fail_over: impl AsyncFn
     let lanes = [1; 4];
     let receiver = Receiver::start(|_| Response::ok().after(Duration::from_millis(20))).await;
     let rabbit = Rabbit::shared().await;
-    let process = Installation::new(redis_url, rabbit.url()).with("RECADERO_TIMEOUT", "5s").serve().await;
+    let process = Installation::durable(redis_url, rabbit.url()).with("RECADERO_TIMEOUT", "5s").serve().await;
     create_endpoints(&process, &receiver, &lanes).await;
     let backlog = TrafficPlan { id_prefix: "backlog", batch: 500, ..TrafficPlan::new(lanes.len(), 1_000) };
     let mut ledger = Traffic::start(rabbit.url(), backlog).finish().await;
@@ -258,7 +258,7 @@ async fn with_backlog(redis_url: &str, failovers: usize, fail_over: impl AsyncFn
 
 async fn under_traffic(redis_url: &str, failovers: usize, fail_over: impl AsyncFn(usize)) {
     let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
-    let installation = Installation::new(redis_url, rabbit.url())
+    let installation = Installation::durable(redis_url, rabbit.url())
         .with("RECADERO_TIMEOUT", "2s")
         .with("RECADERO_GENTLE_ENABLE", "false");
     let api = installation.clone().with("RECADERO_ROLES", "api").serve().await;

@@ -30,7 +30,7 @@ async fn receiver() -> Receiver {
 async fn redis_killed_and_restarted_from_an_aof_that_is_always_synced_loses_and_repeats_nothing() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
     let mut redis = Redis::start(Options { aof: Aof::Always, ..Options::default() }).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
+    let process = Installation::durable(&redis.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), sized(2_000, 20_000)));
     let mut kills = 0;
@@ -68,7 +68,7 @@ async fn torn_writes(skip_repair: bool) {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
     let options = Options { aof: Aof::Always, faulty_disk: true, skip_repair, ..Options::default() };
     let mut redis = Redis::start(options).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
+    let process = Installation::durable(&redis.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), sized(4_000, 40_000)));
     let mut torn = 0;
@@ -94,7 +94,7 @@ async fn torn_writes(skip_repair: bool) {
 async fn redis_killed_and_restarted_from_an_aof_synced_every_second_loses_at_most_what_it_held_back() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
     let mut redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
+    let process = Installation::durable(&redis.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), sized(2_000, 20_000)));
     receiver.wait_for(receiver.count() + 200, TIMEOUT).await;
@@ -115,8 +115,8 @@ async fn redis_killed_and_restarted_from_an_aof_synced_every_second_loses_at_mos
 #[tokio::test]
 async fn redis_stopped_for_ten_seconds_loses_and_repeats_nothing() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
-    let mut redis = Redis::start(Options::default()).await;
-    let installation = Installation::new(&redis.url(), rabbit.url());
+    let mut redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
+    let installation = Installation::durable(&redis.url(), rabbit.url());
     let (one, two) = tokio::join!(installation.serve(), installation.serve());
     create_endpoints(&one, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), sized(2_000, 20_000)));
@@ -141,8 +141,8 @@ async fn redis_stopped_for_ten_seconds_loses_and_repeats_nothing() {
 #[tokio::test]
 async fn scripts_forgotten_under_load_disturb_nothing() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
-    let redis = Redis::start(Options::default()).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
+    let redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
+    let process = Installation::durable(&redis.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), sized(1_000, 20_000)));
     let mut connection = redis.connection().await;
@@ -177,9 +177,9 @@ async fn replies_of_redis_that_are_lost_lose_nothing_and_count_nothing_twice() {
         Response::status(status).after(ms(10))
     })
     .await;
-    let redis = Redis::start(Options::default()).await;
+    let redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
     let proxy = Proxy::to(redis.port()).await;
-    let installation = Installation::new(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url());
+    let installation = Installation::durable(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url());
     let process = installation.with("RECADERO_RETRY_DELAYS", "50ms,50ms,50ms").serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), sized(600, 6_000)));
@@ -212,7 +212,7 @@ async fn a_dead_endpoint_makes_room_for_the_intake_of_others() {
     let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
     let redis = Redis::start(Options { maxmemory: Some(MAX), ..Options::default() }).await;
     // Each eviction waits for a pass over all partitions.
-    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_PARTITIONS", "4");
+    let installation = Installation::durable(&redis.url(), rabbit.url()).with("RECADERO_PARTITIONS", "4");
     let process = installation.with("RECADERO_LOG_PAYLOADS", "2").serve().await;
     create_endpoints(&process, &receiver, &[1, 1]).await;
     let (_, listed) = process.api("GET", "/v1/workspaces/w0/endpoints", None).await;
@@ -244,7 +244,7 @@ async fn a_full_redis_pauses_the_intake_and_deliveries_make_room() {
     let rabbit = Rabbit::shared().await;
     let receiver = Receiver::start(|_| Response::ok().after(ms(700))).await;
     let redis = Redis::start(Options { maxmemory: Some(20 << 20), ..Options::default() }).await;
-    let installation = Installation::new(&redis.url(), rabbit.url())
+    let installation = Installation::durable(&redis.url(), rabbit.url())
         .with("RECADERO_LOG_PAYLOADS", "5")
         .with("RECADERO_AMQP_PREFETCH", "64");
     let mut process = installation.serve().await;

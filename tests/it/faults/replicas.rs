@@ -13,7 +13,7 @@ use super::upstream::{Traffic, TrafficPlan};
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::Process;
 use crate::rig::receiver::Receiver;
-use crate::rig::redis::{Options, Redis};
+use crate::rig::redis::{Aof, Options, Redis};
 use crate::rig::redis_cluster::RedisCluster;
 use crate::rig::sentinel::Sentinel;
 use crate::rig::until;
@@ -53,7 +53,7 @@ async fn a_replica_that_hangs_is_given_up_after_a_grace_period_and_awaited_again
     let primary = Redis::start(Options::default()).await;
     let mut replica = start_replica(primary.port()).await;
     until_in_sync(&primary).await;
-    let process = Installation::new(&primary.url(), rabbit.url()).serve().await;
+    let process = Installation::durable(&primary.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let mut longest = Duration::ZERO;
     for id_prefix in ["first", "second"] {
@@ -84,7 +84,7 @@ async fn a_dead_replica_is_given_up_only_when_most_sentinels_confirm_the_primary
     // Two more Sentinels are reached through proxies, which lead nowhere at first.
     let (second, third) = (super::proxy::Proxy::to(1).await, super::proxy::Proxy::to(1).await);
     let hosts = [sentinel.port(), second.port(), third.port()].map(|port| format!("127.0.0.1:{port}")).join(";");
-    let process = Installation::new(&format!("redis-sentinel://{hosts}/main"), rabbit.url()).serve().await;
+    let process = Installation::durable(&format!("redis-sentinel://{hosts}/main"), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
 
     replica.kill();
@@ -107,7 +107,7 @@ async fn a_dead_replica_is_given_up_only_when_most_sentinels_confirm_the_primary
 async fn a_dead_replica_of_a_cluster_is_given_up_when_the_primaries_agree() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
     let mut cluster = RedisCluster::start_with_replicas(1).await;
-    let process = Installation::new(&cluster.urls(), rabbit.url()).serve().await;
+    let process = Installation::durable(&cluster.urls(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let number = RedisCluster::initial_primary(cluster.slot(&key(0, "partition")).await);
     cluster.replicas[number].kill();
@@ -127,7 +127,7 @@ async fn where_wait_is_refused_auto_warns_and_acts_as_memory() {
     let _replica = start_replica(primary.port()).await;
     until_in_sync(&primary).await;
     primary.cli(&["ACL", "SETUSER", "default", "-wait"]).await;
-    let process = Installation::new(&primary.url(), rabbit.url()).serve().await;
+    let process = Installation::durable(&primary.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     publish(&rabbit, "e", &mut ledger).await;
     until_acknowledged(&process, &ledger).await;
@@ -141,10 +141,33 @@ async fn where_wait_is_refused_auto_warns_and_acts_as_memory() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_process_starts_and_takes_events_while_the_replica_is_missing_and_reports_that() {
+    let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
+    let primary = Redis::start(Options::default()).await;
+    let mut replica = start_replica(primary.port()).await;
+    until_in_sync(&primary).await;
+    let mut process = Installation::durable(&primary.url(), rabbit.url()).serve().await;
+    create_endpoints(&process, &receiver, &LANES).await;
+    process.term(TIMEOUT).await;
+    replica.kill();
+    let is_alone = async || primary.info("replication").await.contains("connected_slaves:0");
+    until("the primary has no replica", TIMEOUT, is_alone).await;
+
+    process.restart().await;
+    until_replica_missing(&process, 1.0).await;
+    publish(&rabbit, "e", &mut ledger).await;
+    until_acknowledged(&process, &ledger).await;
+    replica.restart().await;
+    until_replica_missing(&process, 0.0).await;
+    verify(&process, &receiver, &ledger, &[]).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_single_server_gets_no_further_command_per_write() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
-    let redis = Redis::start(Options::default()).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
+    let redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
+    let process = Installation::durable(&redis.url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     publish(&rabbit, "e", &mut ledger).await;
     until_acknowledged(&process, &ledger).await;
@@ -159,7 +182,7 @@ async fn a_cluster_is_still_found_when_the_only_node_of_the_url_is_dead() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
     let mut cluster = RedisCluster::start().await;
     let number = RedisCluster::initial_primary(cluster.slot(&key(0, "partition")).await);
-    let process = Installation::new(&cluster.primaries[number].url(), rabbit.url()).serve().await;
+    let process = Installation::durable(&cluster.primaries[number].url(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     cluster.primaries[number].kill();
     cluster.wait_for_promotion(number).await;

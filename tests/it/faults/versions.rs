@@ -22,7 +22,7 @@ use super::{TIMEOUT, ms, sized};
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::{Process, run};
 use crate::rig::receiver::{Receiver, Response};
-use crate::rig::redis::{Options, Redis};
+use crate::rig::redis::{Aof, Options, Redis};
 use crate::rig::until;
 
 const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
@@ -58,8 +58,9 @@ async fn scripts(redis: &Redis) -> usize {
 #[tokio::test]
 async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
-    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url()).with_many_partitions();
+    let (redis, rabbit) =
+        tokio::join!(Redis::start(Options { aof: Aof::Everysec, ..Options::default() }), Rabbit::shared());
+    let installation = Installation::durable(&redis.url(), rabbit.url()).with_many_partitions();
     let other = installation.clone().with("RECADERO_TEST_SCRIPTS", "another release's");
     // The old release creates the data that the new release finds.
     let old = match binary("RECADERO_TEST_OLD") {
@@ -106,8 +107,9 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
     let old = binary("RECADERO_TEST_OLD").expect("RECADERO_TEST_OLD names the previous release");
     let new = binary("RECADERO_TEST_NEW").unwrap_or_else(|| env!("CARGO_BIN_EXE_recadero").into());
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
-    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url())
+    let (redis, rabbit) =
+        tokio::join!(Redis::start(Options { aof: Aof::Everysec, ..Options::default() }), Rabbit::shared());
+    let installation = Installation::durable(&redis.url(), rabbit.url())
         .with_many_partitions()
         .with("RECADERO_GENTLE_ENABLE", "false")
         .with("RECADERO_TIMEOUT", "5s")

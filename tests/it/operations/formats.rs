@@ -229,20 +229,6 @@ async fn a_process_of_any_role_stops_when_the_format_becomes_one_that_it_cannot_
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn events_for_a_store_without_any_workspace_cause_a_warning_until_it_has_one() {
-    let (_redis, rabbit, installation) = start().await;
-    let process = installation.serve().await;
-    let is_reported = async || metric(&process, "store_without_workspaces", "").await == 1.0;
-    assert!(!is_reported().await, "no event has arrived");
-    Publisher::connect(rabbit.url()).await.event("message.received", "acme", "e1", b"{}").await;
-    until("the gauge is 1", TIMEOUT, async || is_reported().await).await;
-    until("the warning is logged", TIMEOUT, async || process.log().contains("the store has no workspace")).await;
-    set_plan(&process, "other").await;
-    until("the gauge is 0", TIMEOUT, async || !is_reported().await).await;
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
 async fn a_process_without_an_archive_warns_each_time_that_others_turn_one_on() {
     let (redis, _rabbit, installation) = start().await;
     let process = installation.with("RECADERO_ROLES", "api").serve().await;

@@ -2,6 +2,7 @@
 //
 // - After each sync, the file AOF_SYNCED contains the number of bytes that are on disk. A test kills the server, and
 //   truncates the append-only file to this size.
+// - While the file AOF_STALL exists, no sync ends.
 // - If the file AOF_TEAR exists, the server is killed in the middle of its next write of several commands.
 
 #define _GNU_SOURCE
@@ -26,6 +27,8 @@ static int is_log(int fd) {
 int fdatasync(int fd) {
     struct stat before;
     int known = fstat(fd, &before) == 0;
+    const char *stall = getenv("AOF_STALL");
+    while (stall != NULL && access(stall, F_OK) == 0) usleep(10000);
     int result = (int)syscall(SYS_fdatasync, fd);
     const char *note = getenv("AOF_SYNCED");
     if (result == 0 && known && note != NULL && is_log(fd)) {

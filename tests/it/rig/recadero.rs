@@ -35,6 +35,10 @@ const DEFAULTS: [(&str, &str); 4] = [
     ("RECADERO_LOG_FORMAT", "text"),
 ];
 
+/// What `serve` and `doctor` do without, unless a test sets these variables. Most tests have a Redis that keeps nothing.
+const WAIVERS: [(&str, &str); 2] =
+    [("RECADERO_RUN_WITHOUT", "archive,encryption,mail,memory-limit"), ("RECADERO_DURABILITY", "memory")];
+
 pub static HTTP: LazyLock<reqwest::Client> = LazyLock::new(|| {
     let _ = rustls::crypto::ring::default_provider().install_default();
     // Connections are not reused: each test has its own runtime, and a connection ends with the runtime that opened it.
@@ -195,7 +199,7 @@ impl Process {
 }
 
 /// Runs `recadero` until it exits. Returns the exit status and the output, from standard output and standard error.
-/// Only the given variables and the number of partitions are set.
+/// Only the given variables, the number of partitions and the [`WAIVERS`] are set.
 pub async fn run(arguments: &[&str], variables: &[(&str, &str)]) -> (i32, String) {
     run_within(STARTUP_TIMEOUT, arguments, variables).await
 }
@@ -221,6 +225,9 @@ fn launch(
     let mut command = guard::command(directory.path(), program);
     remove_inherited_variables(&mut command);
     command.env("RECADERO_PARTITIONS", &*PARTITIONS);
+    if arguments.first().is_some_and(|name| name.as_ref() == "serve" || name.as_ref() == "doctor") {
+        command.envs(WAIVERS);
+    }
     command.args(arguments).envs(variables.iter().map(|(name, value)| (name, value)));
     Guarded::start("recadero", command, &directory.path().join("log"))
 }

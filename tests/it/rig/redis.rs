@@ -87,6 +87,11 @@ impl Redis {
         format!("redis+unix://{}", self.directory.path().join("socket").display())
     }
 
+    /// Whether it was started with an append-only file.
+    pub fn has_aof(&self) -> bool {
+        self.options.aof != Aof::None
+    }
+
     /// The port, the same after a restart.
     pub fn port(&self) -> u16 {
         self.port.number()
@@ -195,6 +200,12 @@ impl Redis {
         let log = std::fs::File::options().write(true).open(self.directory.path().join(AOF_FILE)).unwrap();
         log.set_len(synced).unwrap();
         all - synced
+    }
+
+    /// Keeps the syncs of the append-only file from ending, or lets them end.
+    pub fn stall_syncs(&self, stalls: bool) {
+        let path = self.directory.path().join("stall");
+        if stalls { std::fs::write(path, []).unwrap() } else { std::fs::remove_file(path).unwrap() }
     }
 
     /// Kills the server in the middle of its next write of several commands to the append-only file.
@@ -307,6 +318,7 @@ impl Redis {
             command.env("LD_PRELOAD", self.compile_library("tests/it/rig/aof.c"));
             command
                 .env("AOF_SYNCED", self.directory.path().join("synced"))
+                .env("AOF_STALL", self.directory.path().join("stall"))
                 .env("AOF_TEAR", self.directory.path().join("tear"));
         }
         if self.options.adjustable_clock {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recadero::observe::telemetry::Telemetry;
-use recadero::store::append::ReservedPermits;
+use recadero::store::append::{Appender, DiskSync, ReservedPermits};
 use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
 use recadero::store::{AppendStore, StoreError};
 use recadero_core::settings::policy::Policy;
@@ -22,7 +22,7 @@ fn require_disk(options: &mut Options) {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn durability_disk_requires_a_server_that_syncs_every_write() {
+async fn durability_disk_requires_a_server_that_syncs() {
     let without_aof = Redis::start_with(&["--appendonly", "no"]).await;
     assert!(expect_refused(open(&without_aof, require_disk).await).contains("appendfsync always"));
     let always = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "always"]).await;
@@ -30,45 +30,70 @@ async fn durability_disk_requires_a_server_that_syncs_every_write() {
     store.open_appender().await.expect("appender").persist().await.expect("the events are on disk");
 }
 
-#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
-#[tokio::test]
-async fn durability_disk_waits_for_waitaof() {
-    let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "everysec"]).await;
-    let store = open(&server, require_disk).await.expect("opens");
-    store.try_durability().await.expect("the server confirms writes");
-    server.cli(&["CONFIG", "RESETSTAT"]).await;
-    let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
-    let event = [fixture.event("w", "a", None).await];
-    let appender = fixture.store.open_appender().await.expect("appender");
-    appender.append(&event, ReservedPermits::NONE).await.expect("append");
-    appender.persist().await.expect("the event is on disk within a second");
-    let stats = server.query(&["INFO", "commandstats"]).await.expect("INFO");
-    let stats: String = redis::from_redis_value(stats).expect("a string");
-    assert!(stats.contains("cmdstat_waitaof:calls=1,"), "one call for the batch: {stats}");
-
-    server.query(&["CONFIG", "SET", "appendonly", "no"]).await.expect("CONFIG SET");
-    appender.append(&event, ReservedPermits::NONE).await.expect("append");
-    assert!(matches!(appender.persist().await, Err(StoreError::NotDurable(_))), "the server no longer writes to disk");
+/// Appends an event, and returns its sync.
+async fn append_for_sync(appender: &dyn Appender, id: &str) -> DiskSync {
+    appender.append(&[unmatched_event(&ws("w"), id)], ReservedPermits::NONE).await.expect("append");
+    appender.persist().await.expect("persist").expect("the event waits for the disk")
 }
 
-#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn disk_by_waitaof_follows_a_change_of_appendfsync() {
-    let server = Redis::start(rig::Options { aof: Aof::Always, faulty_disk: true, ..rig::Options::default() }).await;
+async fn a_sync_ends_when_its_events_are_on_disk_at_whatever_moment_they_were_appended() {
+    let server = Redis::start(rig::Options { aof: Aof::Everysec, faulty_disk: true, ..rig::Options::default() }).await;
+    let store = open(&server, |options| options.durability = Durability::Auto).await.expect("opens");
+    let appender = store.open_appender().await.expect("appender");
+    let check = async |number: u32| {
+        tokio::time::sleep(number * Duration::from_millis(35)).await;
+        let sync = append_for_sync(&*appender, &format!("e{number}")).await;
+        let written = server.aof_bytes();
+        sync.await.expect("the event is on disk");
+        assert!(server.synced_aof_bytes() >= written, "event {number} was confirmed before the sync");
+    };
+    futures_util::future::join_all((0..60).map(check)).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_sync_waits_for_a_slow_disk() {
+    let server = Redis::start(rig::Options { aof: Aof::Everysec, faulty_disk: true, ..rig::Options::default() }).await;
+    let store = open(&server, require_disk).await.expect("opens");
+    let appender = store.open_appender().await.expect("appender");
+    server.stall_syncs(true);
+    let mut sync = append_for_sync(&*appender, "a").await;
+    assert!(tokio::time::timeout(Duration::from_secs(4), &mut sync).await.is_err(), "no sync has ended");
+    let written = server.aof_bytes();
+    server.stall_syncs(false);
+    sync.await.expect("the event is on disk");
+    assert!(server.synced_aof_bytes() >= written);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_sync_fails_if_the_server_restarts_or_turns_its_file_off() {
+    let mut server = Redis::start(rig::Options { aof: Aof::Everysec, ..rig::Options::default() }).await;
+    let store = open(&server, require_disk).await.expect("opens");
+    let sync = append_for_sync(&*store.open_appender().await.expect("appender"), "a").await;
+    server.restart().await;
+    assert!(matches!(sync.await, Err(StoreError::Unavailable(_))));
+
+    let sync = append_for_sync(&*store.open_appender().await.expect("appender"), "b").await;
+    server.cli(&["CONFIG", "SET", "appendonly", "no"]).await;
+    assert!(matches!(sync.await, Err(StoreError::NotDurable(_))));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn disk_follows_a_change_of_appendfsync() {
+    let server = Redis::start(rig::Options { aof: Aof::Always, ..rig::Options::default() }).await;
     let store = open(&server, require_disk).await.expect("opens");
     store.try_durability().await.expect("the server confirms writes");
     let appender = store.open_appender().await.expect("appender");
-    appender.persist().await.expect("nothing is missing on disk");
+    assert!(appender.persist().await.expect("persist").is_none(), "nothing is missing on disk");
 
     server.cli(&["CONFIG", "SET", "appendfsync", "everysec"]).await;
     // The contract allows this much time to notice it.
     tokio::time::sleep(Duration::from_secs(5)).await;
-    for id in ["a", "b", "c"] {
-        appender.append(&[unmatched_event(&ws("w"), id)], ReservedPermits::NONE).await.expect("append");
-        let written = server.aof_bytes();
-        appender.persist().await.expect("the event is on disk");
-        assert!(server.synced_aof_bytes() >= written, "{id} was confirmed before the sync");
-    }
+    append_for_sync(&*appender, "a").await.await.expect("the event is on disk");
 }
 
 #[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
@@ -97,7 +122,7 @@ async fn durability_replica_waits_for_the_disk_of_the_replica() {
     let persisted = async || {
         let appender = store.open_appender().await.expect("appender");
         appender.append(&[unmatched_event(&ws("w"), "a")], ReservedPermits::NONE).await.expect("append");
-        appender.persist().await
+        appender.persist().await.map(drop)
     };
     for attempt in 0.. {
         match persisted().await {
@@ -114,13 +139,9 @@ async fn durability_replica_waits_for_the_disk_of_the_replica() {
 #[tokio::test]
 async fn durability_disk_checks_the_settings_of_the_server_again() {
     let aof = ["--appendonly", "yes", "--appendfsync", "always"];
-    let mut server = Redis::start_with(&aof).await;
-    if server.has_waitaof().await {
-        // With WAITAOF, the settings do not matter.
-        server = Redis::start_with(&[&aof[..], &["--rename-command", "WAITAOF", ""]].concat()).await;
-    }
+    let server = Redis::start_with(&aof).await;
     let store = open(&server, require_disk).await.expect("opens");
-    server.query(&["CONFIG", "SET", "appendfsync", "everysec"]).await.expect("CONFIG SET");
+    server.query(&["CONFIG", "SET", "appendfsync", "no"]).await.expect("CONFIG SET");
     let persisted = store.open_appender().await.expect("appender").persist().await;
     assert!(matches!(persisted, Err(StoreError::NotDurable(why)) if why.contains("appendfsync")));
     server.query(&["CONFIG", "SET", "appendfsync", "always"]).await.expect("CONFIG SET");
@@ -223,7 +244,7 @@ async fn on_a_cluster_events_lost_in_a_failover_are_not_reported_as_durable() {
     })
     .await;
 
-    let persisted = appender.persist().await;
+    let persisted = appender.persist().await.map(drop);
     assert!(matches!(&persisted, Err(StoreError::NotDurable(why)) if why.contains("lacks 1 event")), "{persisted:?}");
 }
 

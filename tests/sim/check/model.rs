@@ -45,6 +45,8 @@ pub struct Model {
     pub at: usize,
     pub now_ms: u64,
     entry_count: usize,
+    /// The events that have waited for the disk, and whether they have reached it.
+    is_synced: BTreeMap<String, bool>,
 }
 
 impl Model {
@@ -69,6 +71,7 @@ impl Model {
             at: 0,
             now_ms: 0,
             entry_count: 0,
+            is_synced: BTreeMap::new(),
         }
     }
 
@@ -109,6 +112,12 @@ impl Model {
                     self.event(event).consumed.get_or_insert(at);
                 }
             }
+            TraceEvent::SyncAwaited { events } => {
+                for event in events {
+                    self.is_synced.entry(event.clone()).or_insert(false);
+                }
+            }
+            TraceEvent::Synced { events } => self.is_synced.extend(events.iter().map(|event| (event.clone(), true))),
             TraceEvent::MessageAcked { event } => self.apply_ack(event),
 
             TraceEvent::PlanChanged { workspace, entitled } => {
@@ -392,6 +401,9 @@ impl Model {
                 self.violation(Invariant::Rejections, format!("{event} is acknowledged, but was not rejected"));
             }
             return;
+        }
+        if self.is_synced.get(event) == Some(&false) {
+            self.violation(Invariant::Intake, format!("{event} is acknowledged before it is on disk"));
         }
         let at = self.at;
         let Event { workspace, event_type, contact, consumed, acked, .. } = self.event(event);

@@ -20,6 +20,9 @@ pub trait Broker: Send + Sync {
         Sources::none()
     }
 
+    /// Connects unless there is a connection, and declares or checks the queues, as a subscription would.
+    async fn prepare(&self) -> Result<(), BrokerError>;
+
     /// Subscribes to a queue. The subscription holds at most `prefetch` unacknowledged messages.
     async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError>;
 

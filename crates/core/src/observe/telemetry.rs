@@ -98,7 +98,11 @@ names! {
 pub enum TelemetryEvent<'a> {
     /// A valid event from RabbitMQ was acknowledged, whether or not an endpoint receives it. An event that is
     /// redelivered because it could not be acknowledged counts once.
+    ///
+    /// Its body is empty here, and in all other reports of an acknowledgement.
     Received { event: &'a Event },
+    /// The store has taken an event, which may be redelivered until it is acknowledged.
+    Appended { event: &'a Event },
     /// A received event does not match the JSON Schema of its type. It is delivered like any other.
     SchemaMismatch {
         event: &'a Event,
@@ -312,8 +316,10 @@ pub enum TelemetryEvent<'a> {
     WaitsShortened { partition: Partition },
     /// Whether the gauges of backlogs, endpoints and memory lack a part of the store that was skipped.
     Gauges { is_incomplete: bool },
-    /// Events were acknowledged as unmatched while the store had no workspace at all. With 0 events, it has one again.
-    NoWorkspaces { events: u64 },
+    /// The routers wait, because the store never had a workspace.
+    NoWorkspaces { has_waiting_events: bool },
+    /// The store has its first workspace, and the routers begin.
+    FirstWorkspace,
     /// Writes to the store continue without a replica, or are confirmed by all replicas again.
     Durability {
         gap: DurabilityGap,

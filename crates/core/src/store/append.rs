@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 
 pub use self::pre_leases::{PermitReservation, PreLease, ReservedPermits};
 use super::Result;
@@ -112,15 +113,19 @@ pub trait Appender: Send + Sync {
         Ok(Vec::new())
     }
 
-    /// Waits until everything appended by this `Appender` has reached the durability that the store was opened with.
-    async fn persist(&self) -> Result<()>;
+    /// Waits until everything appended by this `Appender` has reached the durability that the store was opened with. If that
+    /// takes the next sync of a disk, it returns the sync instead, and appends can continue meanwhile.
+    async fn persist(&self) -> Result<Option<DiskSync>>;
 
     /// Tries whether this appender can store events: it makes a write that changes no data, and waits until that is durable.
     #[doc(hidden)]
     async fn try_write(&self) -> Result<()> {
-        self.persist().await
+        self.persist().await.map(drop)
     }
 }
+
+/// Resolves when appended events are on disk. After an error they may be lost, so they must be appended again before later ones.
+pub type DiskSync = BoxFuture<'static, Result<()>>;
 
 /// An event and its lanes.
 #[derive(Clone, Debug)]

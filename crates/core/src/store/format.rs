@@ -94,3 +94,7 @@ pub const FORMAT_CHAT: u64 = 8;
 /// The first format with metadata of endpoints. A release of format 7 would leave it out of responses, and so of exports.
 #[doc(hidden)]
 pub const FORMAT_METADATA: u64 = 8;
+
+/// The first format in which routers hold the events of a whole second by default. If a router of format 8 took over more
+/// messages than its prefetch and then stopped, RabbitMQ would reorder them.
+pub const FORMAT_LARGE_PREFETCH: u64 = 9;

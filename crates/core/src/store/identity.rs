@@ -22,6 +22,10 @@
 //! - A mark in RabbitMQ. Deliverers and the API work without it.
 //! - Comparing times. The store's clock can step.
 
+/// Why the intake waits while the store never had a workspace, and what to do.
+pub const NO_WORKSPACES: &str = "the store has no workspace, so events wait in RabbitMQ; in a new installation, create one, \
+                                 and otherwise correct RECADERO_REDIS_URL or RECADERO_REDIS_PREFIX";
+
 /// How many seconds of writes a server may lack after a restart. A power failure costs it about one.
 pub const LOST_WRITES_MAX_S: u64 = 5;
 

@@ -43,6 +43,10 @@ pub trait MembershipStore: Send + Sync {
         false
     }
 
+    /// Whether the store never had a workspace, as of the last check. It may be the wrong one, so it gets no events. A store
+    /// within a process cannot be the wrong one.
+    fn awaits_first_workspace(&self) -> bool;
+
     /// Checks the data again and again, until [`Self::is_data_lost`] is no longer `is_lost`, or writes are lost.
     /// Whatever the caller has cached
     /// from the store is invalid when this returns.

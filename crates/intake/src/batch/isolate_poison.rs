@@ -37,7 +37,7 @@ use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::store::append::Appender;
 use recadero_core::store::{Result, StoreError};
 
-use super::{AppendContext, Batch, PreparedEvent};
+use super::{AppendContext, Batch, Item, PreparedEvent};
 
 /// How many times an event is refused alone before a control event is tried.
 const REFUSALS_MAX: usize = 3;
@@ -53,6 +53,21 @@ pub(crate) struct Quarantine(BTreeMap<(WorkspaceId, EventId), String>);
 impl Quarantine {
     fn reason(&self, prepared: &PreparedEvent) -> Option<&String> {
         self.0.get(&key(prepared))
+    }
+
+    /// The quarantined events among these.
+    pub(crate) fn among(&self, items: &[Item]) -> Vec<(WorkspaceId, EventId)> {
+        if self.0.is_empty() {
+            return Vec::new();
+        }
+        items.iter().map(|item| key(&item.prepared)).filter(|key| self.0.contains_key(key)).collect()
+    }
+
+    /// Removes acknowledged events. If one is published again, it is a new event.
+    pub(crate) fn release(&mut self, events: &[(WorkspaceId, EventId)]) {
+        for event in events {
+            self.0.remove(event);
+        }
     }
 }
 
@@ -171,15 +186,6 @@ impl Batch {
             quarantine.0.clear();
         }
         Ok(Vec::new())
-    }
-
-    /// Removes acknowledged events from the quarantine. If one is published again, it is a new event.
-    pub(crate) fn clear_quarantine(&self, quarantine: &mut Quarantine) {
-        if !quarantine.0.is_empty() {
-            self.items.iter().for_each(|item| {
-                quarantine.0.remove(&key(&item.prepared));
-            });
-        }
     }
 
     /// Marks events as rejected and cuts the batch after the first of them. All events before that one are stored.

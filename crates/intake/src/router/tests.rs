@@ -5,6 +5,7 @@ mod alarms;
 mod fakes;
 mod fixture;
 mod priorities;
+mod syncs;
 mod turns;
 
 use std::sync::Arc;

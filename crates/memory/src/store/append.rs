@@ -8,7 +8,8 @@ use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::append::{
-    Append, AppendOptions, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
+    Append, AppendOptions, AppendOutcome, AppendStore, Appended, Appender, DiskSync, MemoryUsage, Part, PreLease,
+    ReservedPermits,
 };
 use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::journal::Record;
@@ -122,8 +123,8 @@ impl Appender for MemoryStore {
         Ok(())
     }
 
-    async fn persist(&self) -> Result<()> {
-        Ok(())
+    async fn persist(&self) -> Result<Option<DiskSync>> {
+        Ok(None)
     }
 }
 

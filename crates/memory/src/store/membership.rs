@@ -34,6 +34,10 @@ impl MembershipStore for MemoryStore {
         if self.archives { Some(self) } else { None }
     }
 
+    fn awaits_first_workspace(&self) -> bool {
+        false
+    }
+
     async fn leave(&self, member: &str) -> Result<()> {
         let mut state = self.lock();
         state.heartbeats_ms.remove(member);

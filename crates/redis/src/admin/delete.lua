@@ -51,6 +51,8 @@ if args.deletes_workspace then
 end
 if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))
+  -- Without its last workspace, the store would look like one that was never used.
+  call('HSET', workspace.partition.key, 'had_workspace', 1)
   for _, channel in ipairs(URL_CHANNELS) do call('HDEL', workspace.key, NOTICE_URL_PREFIX .. channel) end
 end
 save()

@@ -14,6 +14,7 @@ use super::scripts::{AppendEvents, AppendReply, ConfigReply, OutdatedReply, Part
 use super::{RedisAppender, id_digest, limits, read_routing};
 use crate::connection::ScriptCall;
 use crate::connection::reply::{corrupt, nth};
+use crate::durability::Durability;
 use crate::encoding::record::Record as _;
 use crate::lanes::event;
 use crate::lease::token_bytes;
@@ -120,7 +121,7 @@ impl RedisAppender {
             }
         }
         let outcomes = reply.outcomes.iter().copied().map(outcome).collect::<Result<Vec<_>>>()?;
-        if self.store.required_durability.is_some() || self.store.replication.is_some() {
+        if self.store.durability != Durability::Memory {
             let mut unconfirmed = self.unconfirmed.lock().await;
             // The final part is accepted only after the others, so it is enough to confirm that one.
             for (event, _) in events.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_final()) {

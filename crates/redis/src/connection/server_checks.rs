@@ -32,15 +32,6 @@ pub async fn check_eviction_policy(connection: &mut Connection) -> Result<()> {
     }
 }
 
-/// Whether all primaries sync every write to disk before they reply. `false` if that is unknown.
-pub async fn syncs_every_write(connection: &mut Connection) -> Result<bool> {
-    let is_everywhere = |values: Option<BTreeSet<String>>, expected: &str| {
-        values.is_some_and(|values| values.iter().all(|value| value == expected))
-    };
-    Ok(is_everywhere(setting(connection, "appendonly").await?, "yes")
-        && is_everywhere(setting(connection, "appendfsync").await?, "always"))
-}
-
 /// Whether all primaries have `WAITAOF`. It is tried if they do not list their commands.
 pub async fn has_waitaof(connection: &mut Connection) -> Result<bool> {
     let mut command = redis::cmd("COMMAND");

@@ -9,6 +9,7 @@ use recadero_core::store::Result;
 use super::Change;
 use super::scripts::Adopt;
 use crate::RedisStore;
+use crate::durability::persistence::forget_replicas;
 
 /// What an adoption has covered.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -25,7 +26,8 @@ impl RedisStore {
     /// Marks all partitions as lost, and revokes the tokens of all workspaces. [`Self::finish_adoption`] must follow.
     #[doc(hidden)]
     pub async fn begin_adoption(&self) -> Result<()> {
-        self.change_all_identities(Change::Hold).await
+        self.change_all_identities(Change::Hold).await?;
+        self.connections.with_connection(async |connection| forget_replicas(connection, &self.keys).await).await
     }
 
     /// Lets the numbers of all endpoints jump, and removes the marks. The archive is known to have all records up to

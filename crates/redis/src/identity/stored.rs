@@ -32,7 +32,7 @@ pub struct Reading {
     pub appends: Appends,
     /// Identifies a jump of its numbers that has not ended.
     pub jump: Option<u64>,
-    /// This is only looked at until a process has seen one.
+    /// Whether it has or had one. This is only looked at until a process has seen one.
     pub has_workspace: bool,
 }
 
@@ -153,6 +153,7 @@ pub async fn read(
         commands.cmd("HMGET").arg(hash).arg(&FIELDS).arg(&known.own_field);
         if looks_for_workspaces {
             commands.cmd("EXISTS").arg(keys.of_partition(*partition, "workspaces"));
+            commands.cmd("HEXISTS").arg(hash).arg("had_workspace");
         }
     }
     let mut replies = connection.send_all_to(&primary, commands).await.map_err(store_error)?.into_iter();
@@ -160,7 +161,12 @@ pub async fn read(
     let mut readings = Vec::new();
     for partition in partitions {
         let fields = next_reply();
-        let has_workspace = looks_for_workspaces && number(next_reply()?)? > 0;
+        let mut has_workspace = false;
+        if looks_for_workspaces {
+            has_workspace = number(next_reply()?)? > 0;
+            // The hash may be damaged.
+            has_workspace |= next_reply().and_then(number).is_ok_and(|count| count > 0);
+        }
         match fields.and_then(|fields| parse(*partition, fields, has_workspace)) {
             Err(StoreError::Refused(_)) => {}
             reading => readings.push(reading?),

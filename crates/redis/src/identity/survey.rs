@@ -25,6 +25,8 @@ const WORKSPACES_PER_STEP: usize = 64;
 pub struct Survey {
     /// Whether a process has ever used this prefix.
     pub is_used: bool,
+    /// Whether it has or had a workspace.
+    pub has_had_workspace: bool,
     pub workspaces: u64,
     pub endpoints: u64,
     /// The endpoints that hold exhausted events and lack `recover`.
@@ -73,6 +75,7 @@ impl Survey {
             |it: &Found| it.mark != it.stamp && it.mark.is_some_and(|mark| mark.identity != UNKNOWN_IDENTITY);
         let is_other = |it: &Found| it.mark.zip(it.stamp).is_some_and(|(mark, stamp)| mark.identity != stamp.identity);
         Ok(Self {
+            has_had_workspace: readings.iter().any(|reading| reading.has_workspace),
             empty_partitions: found().filter(|it| it.stamp.is_none()).count(),
             lost_partitions: found().filter(is_lost).count(),
             used_ms: readings.iter().filter_map(|reading| reading.used_ms).min(),

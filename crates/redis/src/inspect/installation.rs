@@ -6,6 +6,7 @@ use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::roles::{Census, Performers, Role};
 use recadero_core::store::Result;
 use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::identity::NO_WORKSPACES;
 use recadero_core::store::ignored_types::{self, IgnoredType};
 
 use crate::connection::reply::{array, string};
@@ -21,9 +22,9 @@ use crate::{Options, Survey, ephemeral};
 
 const SUBJECT: &str = "roles";
 
-/// A problem if the data is lost, and a warning of endpoints that the automatic recovery leaves out.
+/// A problem if the data is lost. Warnings of a store without workspaces, and of endpoints that the automatic recovery leaves out.
 pub(super) async fn of_data(connection: &mut Connection, options: &Options) -> Result<Vec<Finding>> {
-    let Survey { lost_partitions: lost, endpoints, holding_without_recovery: holding, .. } =
+    let Survey { lost_partitions: lost, endpoints, holding_without_recovery: holding, has_had_workspace, .. } =
         Survey::read(connection, options).await?;
     let mut findings = Vec::new();
     if lost > 0 {
@@ -33,6 +34,8 @@ pub(super) async fn of_data(connection: &mut Connection, options: &Options) -> R
             options.partitions
         );
         findings.push(super::finding(Severity::Problem, text));
+    } else if !has_had_workspace {
+        findings.push(super::finding(Severity::Warning, NO_WORKSPACES));
     }
     if holding > 0 && !options.policy.recovery.is_empty() {
         let text = format!(

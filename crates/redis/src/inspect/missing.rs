@@ -1,47 +1,46 @@
-//! The settings that production needs, and that Redis lacks as it is installed. Both `recadero doctor` and the start of
-//! `recadero serve` warn of them.
+//! What Redis lacks to keep events safe. `recadero serve` asks before it opens the store, and so does `recadero doctor`.
 
-use recadero_core::observe::finding::{Finding, Severity};
-use recadero_core::store::Result;
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::{Result, StoreError};
 
-use super::finding;
-use crate::RedisStore;
-use crate::connection::server_checks::{ServerInfo, server_info};
+use crate::connection::{Connector, server_checks};
+use crate::durability::Check;
 use crate::maintenance::memory;
+use crate::open::Options;
+use crate::schema::keys::Keys;
 
-impl RedisStore {
-    /// A warning for each setting that a primary lacks. There are none if the user may not run `INFO`.
-    #[doc(hidden)]
-    pub async fn missing_settings(&self) -> Result<Vec<Finding>> {
-        let infos = self.connections.with_connection(async |connection| server_info(connection).await).await?;
-        Ok(of_primaries(&infos.unwrap_or_default(), self.policy.memory_max))
-    }
+/// What the primaries lack.
+#[derive(Clone, Default, Debug)]
+pub struct MissingSettings {
+    /// Whether one of them shows no `maxmemory`, and `RECADERO_REDIS_MAX_MEMORY` is not set.
+    pub lacks_memory_limit: bool,
+    /// Why they cannot provide `RECADERO_DURABILITY`, and what to do.
+    pub durability: Option<String>,
 }
 
-/// `memory_max` is the value of `RECADERO_REDIS_MAX_MEMORY`.
-pub(super) fn of_primaries(infos: &[ServerInfo], memory_max: Option<u64>) -> Vec<Finding> {
-    let mut warnings = Vec::new();
-    if !infos.iter().all(has_append_only_file) {
-        // A Redis that first learns of it from its configuration file starts empty.
-        warnings.push(
-            "the append-only file is off: a restart of Redis loses waiting events; set appendonly yes with CONFIG SET \
-             first, and in redis.conf once the file is written",
-        );
-    }
-    if !infos.iter().all(|info| has_memory_limit(info, memory_max)) {
-        warnings.push(
-            "maxmemory is not set: nothing warns before the machine of Redis runs out of memory; set it to about 70 % of \
-             the memory, or set RECADERO_REDIS_MAX_MEMORY",
-        );
-    }
-    warnings.into_iter().map(|text| finding(Severity::Warning, text)).collect()
+/// Asks the primaries, and changes nothing. The connection takes its passwords and certificates from `renewal`.
+pub async fn missing_settings(options: &Options, renewal: Renewal<Options>) -> Result<MissingSettings> {
+    let connector = Connector::parse(&options.url, options.access.clone())?.renewing(renewal);
+    let (connector, mut connection) = connector.open().await?;
+    let address = connection.address().to_owned();
+    let read = async {
+        let keys = Keys::new(&options.prefix);
+        let memory_max = options.policy.memory_max;
+        let lacks_memory_limit = match server_checks::memory_info(&mut connection).await? {
+            Some(infos) => infos.iter().any(|info| !has_memory_limit(info, memory_max)),
+            None => memory_max.is_none(),
+        };
+        let durability = match Check::choose(&connector, &mut connection, &keys, options.durability).await {
+            Ok(_) => None,
+            Err(StoreError::Refused(cause)) => Some(cause),
+            Err(error) => return Err(error),
+        };
+        Ok(MissingSettings { lacks_memory_limit, durability })
+    };
+    read.await.map_err(|error: StoreError| error.with_address(&address))
 }
 
-pub(super) fn has_append_only_file(info: &ServerInfo) -> bool {
-    info.field("aof_enabled") == Some("1")
-}
-
-pub(super) fn has_memory_limit(info: &ServerInfo, memory_max: Option<u64>) -> bool {
+pub(super) fn has_memory_limit(info: &server_checks::ServerInfo, memory_max: Option<u64>) -> bool {
     let (_, limit) = memory::usage(info, memory_max);
     limit > 0
 }

@@ -11,6 +11,7 @@
 //! | `archive_began_ms`, `archive_paused_ms` | the period in which the archive was on, until it resumes or is replaced |
 //! | `archive_known_ms` | when all processes knew that the archive is on, if that is later than `archive_since_ms` |
 //! | `archive_state`, `archive_identity` | the fields of `ArchiveLink` |
+//! | `had_replicas` | set once all primaries have had a replica; see `durability::persistence` |
 //! | `process:<id>` | the record `process`, renewed with each heartbeat |
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

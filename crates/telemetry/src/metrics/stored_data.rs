@@ -47,8 +47,10 @@ impl StoredDataMetrics {
                  notices",
             ),
             data_lost: make.gauge("store_data_lost", "1 while the store lacks its data, and events wait in RabbitMQ"),
-            without_workspaces: make
-                .gauge("store_without_workspaces", "1 if events have arrived and the store has no workspace at all"),
+            without_workspaces: make.gauge(
+                "store_without_workspaces",
+                "1 if events wait in RabbitMQ because the store never had a workspace",
+            ),
             skipped_parts: make.counters(
                 "store_passed_over_total",
                 "Times that an endpoint, a workspace or a partition failed and was skipped",
@@ -88,7 +90,10 @@ impl StoredDataMetrics {
             TelemetryEvent::UnknownRows { count, .. } => self.unknown_rows.inc_by(*count),
             TelemetryEvent::WritesLost { .. } => self.lost_writes.inc(),
             TelemetryEvent::DataLost { loss } => self.data_lost.set(loss.is_some().into()),
-            TelemetryEvent::NoWorkspaces { events } => self.without_workspaces.set(i64::from(*events > 0)),
+            TelemetryEvent::NoWorkspaces { has_waiting_events } => {
+                self.without_workspaces.set(i64::from(*has_waiting_events))
+            }
+            TelemetryEvent::FirstWorkspace => self.without_workspaces.set(0),
             TelemetryEvent::PassedOver { error, .. } => {
                 let reason = if matches!(error, StoreError::Refused(_)) { DAMAGED } else { UNREACHABLE };
                 self.skipped_parts.with_label_values(&[reason]).inc();

@@ -73,7 +73,7 @@ impl Site {
         let keys: Vec<_> =
             self.keys.iter().map(|key| format!("key{key}:{}", BASE64_STANDARD.encode([*key; 32]))).collect();
         let archive = format!("file://{}", self.path("storage").display());
-        Installation::new(&format!("redis://127.0.0.1:{}", self.address.port()), self.rabbit.url())
+        Installation::durable(&format!("redis://127.0.0.1:{}", self.address.port()), self.rabbit.url())
             .with("RECADERO_PARTITIONS", "4")
             .with("RECADERO_TIMEOUT", "2s")
             .with("RECADERO_RETRY_DELAYS", "50ms,50ms,50ms")

@@ -93,7 +93,7 @@ async fn three_days_of_events_wait_and_arrive_in_order_across_a_restart_and_a_fa
     let replica = start_redis(Some(primary.port())).await;
     until_in_sync(&primary).await;
     let address = Proxy::to(primary.port()).await;
-    let installation = Installation::new(&format!("redis://127.0.0.1:{}", address.port()), rabbit.url())
+    let installation = Installation::durable(&format!("redis://127.0.0.1:{}", address.port()), rabbit.url())
         .with("RECADERO_PRESET", "general")
         .with("RECADERO_BACKLOG_MAX_EVENTS", sized("1000", ""))
         .with("RECADERO_BACKLOG_MAX_BYTES", sized("655KiB", ""))

@@ -22,7 +22,7 @@ async fn behind_haproxy_a_request_that_is_repeated_while_a_replica_is_awaited_ma
     let mut servers = start_replicated(1).await;
     let _sentinel = Sentinel::start_with(servers[0].port(), "sentinel down-after-milliseconds main 30000").await;
     let (proxy, receiver, rabbit) = tokio::join!(Haproxy::start(&servers, 60), Receiver::ok(), Rabbit::shared());
-    let process = Installation::new(&proxy.url(), rabbit.url()).serve().await;
+    let process = Installation::durable(&proxy.url(), rabbit.url()).serve().await;
     set_plan(&process, "acme").await;
     let form = ConsoleForm::open(&process, "/workspaces/acme/endpoints/new").await;
 
@@ -53,7 +53,7 @@ async fn a_503_that_follows_a_write_says_that_the_change_may_have_been_made() {
     let mut servers = start_replicated(1).await;
     let _sentinel = Sentinel::start_with(servers[0].port(), "sentinel down-after-milliseconds main 30000").await;
     let (proxy, rabbit) = tokio::join!(Proxy::to(servers[0].port()), Rabbit::shared());
-    let process = Installation::new(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url()).serve().await;
+    let process = Installation::durable(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url()).serve().await;
     set_plan(&process, "acme").await;
 
     // The replica is lost while the write is on its way.

@@ -21,6 +21,7 @@ use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::DiskSync;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -120,7 +121,7 @@ impl RunningRouter {
     pub fn of(broker: Arc<dyn Broker>, queue: usize, store: &FaultyStore) -> Self {
         let options = Options {
             queue,
-            prefetch: 512,
+            prefetch: Some(512),
             whole_lanes_max: WHOLE_LANES_MAX,
             event_bytes_max: 262_144,
             partitions: PARTITIONS,
@@ -186,7 +187,7 @@ impl Appender for FaultyAppender {
         Ok(appended)
     }
 
-    async fn persist(&self) -> Result<()> {
+    async fn persist(&self) -> Result<Option<DiskSync>> {
         if self.1.never_durable.load(Ordering::SeqCst) {
             std::future::pending::<()>().await;
         }

@@ -15,7 +15,8 @@ use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
 use recadero_core::publisher::{BrokerError, OutgoingMessage};
 use recadero_core::store::append::{
-    Append, AppendStore, Appended, Appender, MemoryUsage, PermitReservation, PreLease, ReadyNotifier, ReservedPermits,
+    Append, AppendStore, Appended, Appender, DiskSync, MemoryUsage, PermitReservation, PreLease, ReadyNotifier,
+    ReservedPermits,
 };
 use recadero_core::store::lease::Token;
 use recadero_core::store::{Result, StoreError};
@@ -36,6 +37,7 @@ pub(super) enum Op {
     OpenAppender,
     Append,
     Persist,
+    Sync,
 }
 
 /// How an operation fails.
@@ -63,6 +65,8 @@ pub(super) struct Faults {
     pub(super) memory_usage: Mutex<MemoryUsage>,
     pub(super) append_duration: Mutex<Duration>,
     pub(super) persist_duration: Mutex<Duration>,
+    /// How long events wait for the disk after they were persisted, if they do.
+    pub(super) sync_duration: Mutex<Option<Duration>>,
     /// Its reference count shows how many publishes of rejected messages are in progress.
     pub(super) rejecting: Arc<()>,
     /// Whether the broker refuses publishes.
@@ -120,6 +124,10 @@ pub(super) struct FlakyBroker(pub(super) LocalBroker, pub(super) Arc<Faults>);
 impl Broker for FlakyBroker {
     fn queues(&self) -> usize {
         1
+    }
+
+    async fn prepare(&self) -> std::result::Result<(), BrokerError> {
+        Ok(())
     }
 
     async fn subscribe(&self, queue: usize, prefetch: u16) -> std::result::Result<Box<dyn Subscription>, BrokerError> {
@@ -248,16 +256,21 @@ impl Appender for FlakyAppender {
         if failure.is_some() { self.fail(store_error()) } else { Ok(appended) }
     }
 
-    async fn persist(&self) -> Result<()> {
+    async fn persist(&self) -> Result<Option<DiskSync>> {
         let duration = *self.1.persist_duration.lock();
         if !duration.is_zero() {
             tokio::time::sleep(duration).await;
         }
         self.assert_usable();
-        match self.1.next_failure(Op::Persist).await {
-            None => self.0.persist().await,
-            Some(_) => self.fail(store_error()),
+        if self.1.next_failure(Op::Persist).await.is_some() {
+            return self.fail(store_error());
         }
+        let Some(duration) = *self.1.sync_duration.lock() else { return Ok(None) };
+        let faults = Arc::clone(&self.1);
+        Ok(Some(Box::pin(async move {
+            tokio::time::sleep(duration).await;
+            faults.next_failure(Op::Sync).await.map_or(Ok(()), |_| Err(store_error()))
+        })))
     }
 }
 

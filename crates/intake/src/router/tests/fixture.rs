@@ -98,7 +98,7 @@ impl RouterFixture {
         let store = Arc::new(FlakyStore(self.memory.clone(), Arc::clone(&self.faults)));
         let options = Options {
             queue: 0,
-            prefetch,
+            prefetch: Some(prefetch),
             event_bytes_max: 1000,
             partitions: PARTITIONS,
             types: Arc::new(EventTypes::new([])),
