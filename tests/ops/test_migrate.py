@@ -70,6 +70,7 @@ FOURTH_WITH_ARCHIVE = Dump("4219ae2/archive")
 FIFTH_WITH_ARCHIVE = Dump("f388de5/archive")
 SIXTH_WITH_ARCHIVE = Dump("564004c/archive")
 SEVENTH_WITH_ARCHIVE = Dump("b775acd/archive")
+EIGHTH_WITH_ARCHIVE = Dump("a1eaa04/archive")
 
 
 def migrate(store, settings, *options):
@@ -343,6 +344,11 @@ class SixthReleaseWithItsArchive(FourthReleaseWithItsArchive):
 
 class SeventhReleaseWithItsArchive(SixthReleaseWithItsArchive):
     dump, final_format = SEVENTH_WITH_ARCHIVE, 8
+
+
+class EighthReleaseWithItsArchive(SeventhReleaseWithItsArchive):
+    dump = EIGHTH_WITH_ARCHIVE
+    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
 
 
 class OnADump(unittest.TestCase):

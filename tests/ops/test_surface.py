@@ -9,14 +9,14 @@ RELEASES = {
     path.parent.name: from_text(path.read_text(encoding="utf-8")) for path in TOP.glob("tests/releases/*/surface.txt")
 }
 FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH = "d1a6fd7", "b1b2d17", "d4e8a08", "4219ae2", "f388de5", "564004c"
-SEVENTH = "b775acd"
+SEVENTH, EIGHTH = "b775acd", "a1eaa04"
 
 
 class Surface(unittest.TestCase):
     maxDiff = None
 
     def test_nothing_has_vanished_except_what_the_second_release_took_from_the_first(self):
-        self.assertLessEqual({FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH}, set(RELEASES))
+        self.assertLessEqual({FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH}, set(RELEASES))
         today, exceptions = surface(TOP), from_text(read(f"tests/releases/{FIRST}/surface-exceptions.txt"))
         for release, offered in RELEASES.items():
             with self.subTest(release=release):
