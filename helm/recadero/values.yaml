@@ -105,6 +105,10 @@ config:
   # After an upgrade from a chart without presets, the preset overrides each reused value that equals that chart's default.
   # @schema {enum: ["", general]}
   preset: ""
+  # What to run without, at your own risk: archive, encryption, mail or memory-limit. Otherwise the pods refuse to start
+  # without it. See "What keeps data safe" in README.md.
+  # @schema {$ref: "#/definitions/waivers"}
+  run-without: ""
   # URL of RabbitMQ, or comma-separated URLs of its nodes, without user and password. With them, use `secrets`.
   amqp-url: ""
   # Additional root certificates for RabbitMQ. Path in the container: mount it with extraVolumes.
@@ -121,9 +125,10 @@ config:
   amqp-queues: 1
   # Declare missing exchanges and queues at startup. If false, they are only checked.
   declare: true
-  # Maximum number of unacknowledged events per router.
-  # @schema {minimum: 1, maximum: 65535}
-  amqp-prefetch: 512
+  # Maximum number of unacknowledged events per queue. Without replicas of Redis, it is also about the most that a queue takes
+  # in a second. Empty: 8192, or 512 before storage format 9.
+  # @schema {type: [integer, string], maxLength: 0, minimum: 1, maximum: 65535}
+  amqp-prefetch: ""
   # File that binds exchanges of other services. Path in the container: mount it with extraVolumes, or use `sources`.
   sources-file: ""
   # URL of Redis, its Sentinels or a Cluster, without user and password. With them, use `secrets`.
@@ -144,7 +149,7 @@ config:
   # @schema {minimum: 1, maximum: 1024}
   partitions: 64
   # Where an event must be stored before it is acknowledged to RabbitMQ: auto, memory, disk or replica. `auto` waits for the
-  # replicas that Redis has, so that a planned failover loses nothing.
+  # replicas that Redis has, or else for its disk. Only `memory` accepts a Redis with neither a replica nor an append-only file.
   # @schema {enum: [auto, memory, disk, replica]}
   durability: auto
   # Also encrypt event bodies and responses in Redis. Requires encryption keys.
@@ -865,7 +870,8 @@ extraObjects: []
 
 # RabbitMQ and Redis for trying the chart. NOT FOR PRODUCTION: a restart loses all data, and the
 # password of RabbitMQ is public. Without `secrets.admin-tokens`, the chart creates a random token. With Argo CD or
-# `helm template`, that token changes each time the chart is rendered.
+# `helm template`, that token changes each time the chart is rendered. A trial has the durability `memory`, and needs no
+# archive, encryption key or mail server.
 trial:
   # Deploy RabbitMQ and Redis without persistence.
   enabled: false

@@ -8,6 +8,7 @@ import yaml
 from project import CHART, TOP, load
 
 VALUES = sorted((TOP / "tests/ops/values").glob("*.yml"))
+WAIVERS = {"run-without": ["archive", "encryption", "mail"]}
 
 chart = helm.Chart.load(str(TOP / CHART))
 
@@ -22,7 +23,9 @@ class Loader(yaml.CSafeLoader):
 
 
 def values_of(name):
-    return load(f"tests/ops/values/{name}.yml")
+    """Returns a file of values. Unless it says what to run without, it runs without all that the chart would ask for."""
+    values = load(f"tests/ops/values/{name}.yml")
+    return values | {"config": WAIVERS | values.get("config", {})}
 
 
 def render(name):

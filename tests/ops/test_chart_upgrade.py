@@ -55,6 +55,16 @@ class ReusedValues(unittest.TestCase):
                 with self.subTest(release=path.parent.name, values=values):
                     self.assertEqual(*(upgrade(MINIMAL | values, of, check=None) for of in (reused, complete)))
 
+    def test_reused_values_are_refused_without_an_archive_and_accepted_with_one(self):
+        reused = self.with_defaults(load("tests/releases/a1eaa04/surface-values.json"))
+        secrets = MINIMAL["secrets"] | {"encryption-keys": f"a:{'A' * 43}=", "smtp-url": "smtp://mail"}
+        values = {"secrets": secrets, "config": {"mail-from": "webhooks@example.com"}}
+        with self.assertRaisesRegex(helm.HelmError, r"config.run-without={archive}"):
+            upgrade(values, reused)
+        objects, notes = upgrade(merged(values, {"config": {"archive-url": "s3://acme/history"}}), reused)
+        self.assertIn("WARNING: config.amqp-prefetch is 512", notes)
+        self.assertNotIn("RECADERO_RUN_WITHOUT", one(objects, "ConfigMap")["data"])
+
     def test_the_preset_sets_what_nobody_has_set(self):
         def variables(config, of=chart):
             objects, _ = upgrade(merged(MINIMAL, {"config": config}), of, check=None)

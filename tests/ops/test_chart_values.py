@@ -12,7 +12,7 @@ from pathlib import Path
 import helm_python as helm
 import yaml
 
-from chart import GOOD, chart, environment, kind, one, pods, serving, values_of
+from chart import GOOD, WAIVERS, chart, environment, kind, one, pods, serving, values_of
 from project import CHART, TOP, load, read
 from servers import BINARY
 
@@ -493,6 +493,61 @@ class Options(unittest.TestCase):
                     self.assertEqual((done.returncode, complaint in done.stderr), (2, True), (values, name, done.stderr))
 
 
+class Safety(unittest.TestCase):
+    REQUIRED = load("tests/ops/values/good-minimal.yml")
+
+    def refusal(self, values: dict[str, object]) -> str:
+        try:
+            chart.render(self.REQUIRED | values, name="demo", is_install=True)
+        except Exception as error:
+            return str(error)
+        return ""
+
+    def missing(self, values: dict[str, object]) -> list[str]:
+        refusal = self.refusal(values)
+        self.assertRegex(refusal, "^$|keeps its data safe")
+        return re.findall(r"^- ([\w-]+): Without .+\. Set ", refusal, re.M)
+
+    def test_one_message_lists_all_that_is_missing_and_its_waiver_keeps_the_others(self):
+        self.assertEqual(self.missing({}), ["archive", "encryption", "mail"])
+        some = {"config": {"run-without": "memory-limit, mail"}}
+        self.assertEqual(self.missing(some), ["archive", "encryption"])
+        waivers = re.search(r"--set 'config.run-without={(.+)}'", self.refusal(some))[1].split(",")
+        self.assertEqual(waivers, ["memory-limit", "mail", "archive", "encryption"])
+        self.assertEqual(self.missing({"config": {"run-without": waivers}}), [])
+
+    def test_the_pods_get_the_waivers_and_a_misspelt_one_is_refused(self):
+        self.assertEqual(service(GOOD["good-minimal"][0])["RECADERO_RUN_WITHOUT"], "archive,encryption,mail")
+        for wrong in ("archive,encrypton", ["archives"]):
+            self.assertIn("run-without", self.refusal({"config": {"run-without": wrong}}).split("keeps its data")[0])
+
+    def test_only_what_the_values_prove_is_missing(self):
+        key = {"name": "keys", "key": "keys"}
+        for values, missing in (
+            ({"config": {"archive-url": "s3://a/b", "smtp-url": "smtp://mail", "mail-from": "a@b.c"}}, ["encryption"]),
+            ({"existingSecrets": {"encryption": key, "smtp": key}}, ["archive"]),
+            ({"extraEnv": [{"name": "RECADERO_ENCRYPTION_KEYS_FILE", "value": "/keys"}]}, ["archive", "mail"]),
+            ({"extraEnv": [{"name": "RECADERO_RUN_WITHOUT", "valueFrom": {"secretKeyRef": key}}]}, []),
+            ({"extraEnvFrom": [{"secretRef": {"name": "mine"}}]}, []),
+            ({"existingSecret": "mine", "secrets": {}}, []),
+        ):
+            self.assertEqual(self.missing(values), missing, values)
+
+    def test_only_a_notifier_needs_the_mail_server(self):
+        for values in (
+            {"stoppedRoles": ["notifier"]},
+            {"layout": "roles", "roles": {"notifier": {"enabled": False}}},
+            {"layout": "roles", "roles": {"notifier": {"extraEnvFrom": [{"secretRef": {"name": "mail"}}]}}},
+        ):
+            self.assertEqual(self.missing(values), ["archive", "encryption"], values)
+
+    def test_a_trial_waives_what_it_lacks(self):
+        rendered = chart.render({"trial": {"enabled": True}}, name="demo", is_install=True)
+        variables = yaml.safe_load(rendered["recadero/templates/config.yaml"])["data"]
+        self.assertEqual(variables["RECADERO_RUN_WITHOUT"], "archive,encryption,mail")
+        self.assertEqual(variables["RECADERO_DURABILITY"], "memory")
+
+
 class Readme(unittest.TestCase):
     TEXT = read(f"{CHART}/README.md")
 
@@ -519,6 +574,7 @@ class Readme(unittest.TestCase):
 
     def test_a_large_catalogue_reaches_every_pod_in_a_volume(self):
         example = yaml.safe_load(self.TEXT.split("## Mount a large catalogue")[1].split("```")[1].removeprefix("yaml"))
+        example["config"] |= WAIVERS
         objects = self.render(values_of("good-minimal") | example | {"layout": "roles", "configCheck": {"when": "always"}})
         for name, template in pods(objects):
             container = template["spec"]["containers"][0]

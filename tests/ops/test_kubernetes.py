@@ -23,7 +23,9 @@ from project import CHART, PROGRAMS, TOP
 from servers import BINARY, Process, free_port, until
 
 NAMESPACE = "prod"
-MINIMAL = values_of("good-minimal")
+# The charts of earlier releases do not know config.run-without, but they pass a variable on.
+WAIVERS = {"name": "RECADERO_RUN_WITHOUT", "value": "archive,encryption,mail"}
+MINIMAL = {"secrets": values_of("good-minimal")["secrets"], "extraEnv": [WAIVERS]}
 # The values whose objects exist in the cluster, as before `helm upgrade`: a single Deployment, and one for each role.
 INSTALLED = ("good-minimal", "good-roles")
 # What the chart's values refer to, and an operator of the cluster creates.

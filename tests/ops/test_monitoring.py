@@ -21,6 +21,7 @@ def release(name, namespace, **values):
     """Returns the PrometheusRule and the dashboards of a release, the latter by the last part of their file's name."""
     values = {
         "secrets": SECRETS,
+        "config": {"run-without": "archive,encryption,mail"} | values.pop("config", {}),
         "prometheusRule": {"enabled": True} | values.pop("rules", {}),
         "dashboards": {"enabled": True} | values.pop("dashboards", {}),
     } | values

@@ -48,6 +48,9 @@
 {{- $text := include "recadero.value" $value -}}
 {{- if and $text (ne $text (get $omitted $option)) }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
 {{- end -}}
+{{- with include "recadero.runWithout" . }}{{ $_ := set $data "RECADERO_RUN_WITHOUT" . }}{{ end -}}
+{{- /* A trial's Redis has no disk. */ -}}
+{{- if .Values.trial.enabled }}{{ $_ := set $data "RECADERO_DURABILITY" "memory" }}{{ end -}}
 {{- if .Values.eventTypes }}{{ $_ := set $data "RECADERO_EVENT_TYPES_FILE" "/etc/recadero/event-types/event-types.json" }}{{ end -}}
 {{- if .Values.sources }}{{ $_ := set $data "RECADERO_SOURCES_FILE" "/etc/recadero/sources/sources.json" }}{{ end -}}
 {{- with .Values.s3 -}}

@@ -127,4 +127,6 @@
 {{- if and (not $v.config.declare) $v.trial.enabled (not $v.topology.enabled) -}}
 {{- fail "trial.enabled requires config.declare=true or topology.enabled=true, because its RabbitMQ has no queues yet" -}}
 {{- end -}}
+
+{{- include "recadero.requireSafety" . -}}
 {{- end -}}
