@@ -65,6 +65,7 @@ services:
       RECADERO_REDIS_URL: redis://redis:6379
       RECADERO_ADMIN_TOKENS: compose-admin-token-for-trying-only
       RECADERO_TOKEN_KEYS: compose-token-key-for-trying-only-000
+      RECADERO_ENCRYPTION_KEYS: for-trying-only:Y29tcG9zZS1rZXktZm9yLXRyeWluZy1vbmx5LTAwMDA=
       # Allow deliveries to the receiver in this private network. Never do this if customers can choose the URLs.
       RECADERO_ALLOW_HTTP: "true"
       RECADERO_ALLOW_NETS: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16

@@ -46,12 +46,14 @@ SETTINGS = {
     "RECADERO_ALLOW_HTTP": "true",
     "RECADERO_ALLOW_NETS": "127.0.0.0/8",
     "RECADERO_DEFAULT_PLAN": "advanced",
+    "RECADERO_DURABILITY": "memory",
     "RECADERO_GENTLE_ENABLE": "false",
     "RECADERO_LOG_PAYLOADS": "5",
     "RECADERO_MAIL_FROM": "webhooks@example.com",
     "RECADERO_PUBLIC_URL": "http://webhooks.example.com",
     "RECADERO_QUOTA_LIMIT": str(QUOTA_LIMIT),
     "RECADERO_RETRY_DELAYS": "10ms,10ms,10ms",
+    "RECADERO_RUN_WITHOUT": "archive,encryption,mail,memory-limit",
 }
 # Longer texts are recorded as a digest.
 TEXT_CHARS_MAX = 300

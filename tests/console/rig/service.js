@@ -63,6 +63,8 @@ class Service {
             RECADERO_ALLOW_HTTP: "true",
             RECADERO_ALLOW_NETS: "127.0.0.0/8",
             RECADERO_LOG_FORMAT: "text",
+            RECADERO_RUN_WITHOUT: "archive,encryption,mail,memory-limit",
+            RECADERO_DURABILITY: "memory",
             ...variables,
         });
         const service = new Service(`http://127.0.0.1:${httpPort}`, ADMIN_TOKEN, [serve]);
