@@ -1,7 +1,7 @@
 # The chart's values for a new installation. docs/operations/production.md has the steps, and
 # `helm show values helm/recadero` lists all values.
 #
-# Replace every address in example.com, and check the three values that are marked "yours".
+# Replace every address in example.com, and check the values that are marked "yours".
 
 image:
   registry: registry.example.com
@@ -34,9 +34,14 @@ config:
   # Yours: the network of the ingress controller's pods. Otherwise all clients share the limits of one address.
   trusted-proxies: 10.244.0.0/16
 
-  # Optional: keep 30 days of events, to search and resend. The chart's README says what else that needs.
-  # archive-url: s3://acme-webhooks/history
-  # archive-events: all
+  # Yours: the bucket that keeps 30 days of events, to search and resend. docs/guides/history.md says how to set it up.
+  archive-url: s3://acme-webhooks/history
+  archive-events: all
+
+# The bucket's credentials belong in secrets.env, unless the pods have a workload identity.
+s3:
+  # Yours. For another server than Amazon's, add `endpoint`.
+  region: eu-west-1
 
 # The two Secrets that the guide creates.
 existingSecret: recadero

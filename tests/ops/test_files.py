@@ -144,6 +144,7 @@ class Image(unittest.TestCase):
         for name, value in {
             "ADMIN_TOKENS": "0" * 32, "HTTP_ADDR": f"127.0.0.1:{free_port()}", "OPS_ADDR": f"127.0.0.1:{free_port()}",
             "AMQP_URL": f"amqp://127.0.0.1:{nothing}/%2f", "REDIS_URL": f"redis://127.0.0.1:{nothing}",
+            "RUN_WITHOUT": "archive,encryption,mail",
         }.items():
             container += ["--setenv", f"RECADERO_{name}", value]
         service = Process("image", *container, *start, *arguments)
@@ -223,6 +224,17 @@ class Unit(unittest.TestCase):
         # The binary is not installed on the test machine.
         complaints = [line for line in done.stderr.splitlines() if "is not executable" not in line]
         self.assertEqual(complaints, [])
+
+    def test_it_has_no_specifier_that_systemd_247_lacks(self):
+        # systemd ignores a line with an unknown one, such as %d before version 251.
+        settings = re.sub(r"(?m)^#.*", "", read("deploy/systemd/recadero.service"))
+        self.assertLessEqual(set(re.findall(r"%(.)", settings)), set("abBCEfgGhHiIjJlLmnNopPsStTuUvVwW%"))
+
+    def test_commands_get_the_options_the_folder_and_the_user_of_the_service(self):
+        names = "Environment|EnvironmentFile|LoadCredential|StateDirectory|DynamicUser|User|LimitNOFILE|UMask"
+        of_unit = re.findall(rf"(?m)^(?:{names})=.+", read("deploy/systemd/recadero.service").replace("%n", "$unit"))
+        of_script = re.findall(r"--property (\S+)", read("deploy/systemd/recadero-exec").replace('"', ""))
+        self.assertEqual(sorted(of_script), sorted(of_unit))
 
     def test_the_stop_timeout_is_longer_than_the_shutdown_grace(self):
         (stop,) = re.findall(r"^TimeoutStopSec=(\d+)$", read("deploy/systemd/recadero.service"), re.M)

@@ -24,8 +24,8 @@ TOKEN = COMPOSE["demo"]["environment"]["DEMO_TOKEN"]
 SLOW_SECONDS = 1.5
 # Instead of Kubernetes: commands run on this machine, and the log is a file.
 KUBECTL = """
-kubectl() { if [ "$1" = exec ]; then shift 3; "$@"; else cat "$LOG"; fi; }
-recadero() { "$BINARY" "$@"; }
+kubectl() { if [ "$3" = exec ]; then shift 6; "$BINARY" "$@"; else cat "$LOG"; fi; }
+command() { shift; "$BINARY" "$@"; }
 """
 
 
@@ -103,7 +103,7 @@ class Incident(unittest.TestCase):
         """Runs the commands of a step of the runbook for a customer, prints the time, and returns the output. With `url`, it
         runs only the search for a URL."""
         blocks = commands()
-        functions = blocks["Commands used here"].split("redis=")[1].split("\n", 1)[1]
+        functions = re.search(r"^recadero\(\).*?^logs\(\)[^\n]*\n", blocks["Commands used here"], re.M | re.S)[0]
         chosen = blocks[step].replace("workspace=acme endpoint=ep_…\n", "").replace("--workspace acme", f"--workspace {workspace}")
         if url:
             chosen = chosen.splitlines()[0].replace("hooks.acme.example", url)
@@ -111,7 +111,7 @@ class Incident(unittest.TestCase):
             chosen = re.sub(r"^.* --query .*", "", chosen, flags=re.M)
         variables = {
             "BINARY": BINARY, "LOG": self.site.processes["recadero"].log.name, "RECADERO_API_URL": self.site.url("api"),
-            "RECADERO_API_TOKEN": TOKEN, "app": "deployment/x", "workspace": workspace, "endpoint": endpoint,
+            "RECADERO_API_TOKEN": TOKEN, "workspace": workspace, "endpoint": endpoint,
         }
         start = time.monotonic()
         done = subprocess.run(

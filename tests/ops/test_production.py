@@ -6,6 +6,7 @@ the work of systemd and cargo. Docker, kubectl and Helm only print their argumen
 
 import email
 import email.policy
+import getpass
 import json
 import re
 import select
@@ -33,10 +34,23 @@ SMTP_LOGIN = ("webhooks", "a p@ss$word")
 STAND_INS = """
 set -euo pipefail
 sudo() { "$@"; }
-cargo() { mkdir -p ~/.cargo/bin; ln -s "$BINARY" ~/.cargo/bin/recadero; }
+cargo() { mkdir -p ~/.cargo/bin; ln -sf "$BINARY" ~/.cargo/bin/recadero; }
 docker() { echo docker "${@@Q}"; }
 kubectl() { echo kubectl "${@@Q}"; }
 helm() { echo helm "${@@Q}"; }
+"""
+# It gives the command the variables and credentials of its properties, and none of the caller's.
+SYSTEMD_RUN = """#!/usr/bin/env -S -i bash
+set -ea
+while [[ $1 == --* ]]; do
+    case $1=$2 in
+        --property=EnvironmentFile=*) file=${2#*=}; . "${file#-}" ;;
+        --property=LoadCredential=*) RECADERO_ADMIN_TOKENS_FILE=${2#*:} ;;
+    esac
+    [[ $1 != --property && $1 != --unit ]] || shift
+    shift
+done
+exec "$@"
 """
 # The HTTPS proxy in front of Recadero, and the reader's site, which has no pages.
 PROXY = """
@@ -73,8 +87,13 @@ class Reader(Node):
         self.ports["https"] = free_port()
         self.root = self.etc / "root"
         self.folder = self.etc / "hooks"
-        for name in ("etc/rabbitmq", "etc/redis", "etc/systemd/system", "usr/local/bin", "var/lib/redis"):
+        for name in ("etc/rabbitmq", "etc/redis", "etc/systemd/system", "usr/local/bin"):
             (self.root / name).mkdir(parents=True)
+        for server in ("rabbitmq", "redis"):
+            (self.root / "var/lib" / server).mkdir(parents=True)
+        (self.root / "usr/local/bin/systemd-run").write_text(SYSTEMD_RUN)
+        (self.root / "usr/local/bin/systemd-run").chmod(0o755)
+        self.variables["PATH"] = f"{self.root}/usr/local/bin:{self.variables['PATH']}"
         (self.root / "etc/redis/redis.conf").write_text(
             f"bind 127.0.0.1\nport {self.ports['redis']}\ndir {self.root}/var/lib/redis\n"
         )
@@ -103,6 +122,7 @@ class Reader(Node):
         """Puts this machine's addresses and folders in place of those of the guide."""
         servers = {
             "rabbitmq.example.com:5672": "amqp",
+            "rabbitmq.example.com:15672": "management",
             "redis.example.com:6379": "redis",
             "mail.example.com:587": "mail",
             "webhooks.example.com": "https",
@@ -113,23 +133,27 @@ class Reader(Node):
         }
         for address, server in servers.items():
             text = text.replace(address, f"127.0.0.1:{self.ports[server]}")
-        text = text.replace("redis.example.com -p 6379", f"127.0.0.1 -p {self.ports['redis']}")
-        text = text.replace("recadero doctor", f"recadero doctor --management-url {self.url('management')}")
+        text = re.sub(r"(\w+)\.example\.com( -p | )6379", lambda it: f"127.0.0.1{it[2]}{self.ports[it[1]]}", text)
+        text = re.sub(r"recadero(-exec)? doctor", rf"\g<0> --management-url {self.url('management')}", text)
+        text = re.sub(r"install -o \w+", f"install -o {getpass.getuser()}", text)
         assert set(re.findall(r"(\w+)\.example\.com", text)) <= {"registry"}, text
-        return re.sub(r"(?<![\w/])/(etc|usr/local|var/lib)/", rf"{self.root}/\1/", text)
+        return re.sub(r"(?:(?<![\w/])|(?<=file://))/(etc|usr/local|var/lib)/", rf"{self.root}/\1/", text)
 
     def type(self, commands: str) -> str:
         """Runs commands in the reader's shell, and returns what they print."""
         (self.etc / "commands").write_text(commands)
         print(". ~/commands </dev/null >~/printed 2>&1; echo done", file=self.bash.stdin, flush=True)
         has_ended = select.select([self.bash.stdout], [], [], PATIENCE_SECONDS)[0]
-        printed = (self.etc / "printed").read_text()
+        printed = (self.etc / "printed").read_text(errors="replace")
         assert has_ended and self.bash.stdout.readline() == "done\n", f"{commands}\n{printed}"
         return printed
 
     def follow(self, title: str) -> str:
         """Runs all commands of a section, and returns what they print."""
-        script = "".join(blocks(section(title)))
+        return self.paste("".join(blocks(section(title))))
+
+    def paste(self, script: str) -> str:
+        """Runs commands of the manual, and returns what they print."""
         parts = re.split(r"^sudo systemctl (?:restart|enable --now) (.+)\n", script, flags=re.M)
         printed = self.type(self.local(parts[0]))
         for unit, commands in zip(parts[1::2], parts[2::2], strict=True):
@@ -154,11 +178,13 @@ class Reader(Node):
 
     def run_recadero(self) -> None:
         unit = self.local((self.root / "etc/systemd/system/recadero.service").read_text())
+        (self.root / "var/lib" / re.search(r"^StateDirectory=(.+)", unit, re.M)[1]).mkdir(exist_ok=True)
         credentials = self.root / "credentials"
         credentials.mkdir(exist_ok=True)
         for name, source in re.findall(r"^LoadCredential=(.+?):(.+)", unit, re.M):
             shutil.copy(source, credentials / name)
-        variables = dict(re.findall(r"^Environment=(\w+)=(.+)", unit.replace("%d", str(credentials)), re.M))
+        unit = unit.replace("/run/credentials/%n", str(credentials))
+        variables = dict(re.findall(r"^Environment=(\w+)=(.+)", unit, re.M))
         for file in re.findall(r"^EnvironmentFile=-?(.+)", unit, re.M):
             variables |= variables_in(Path(file))
         self.run("recadero", *re.search(r"^ExecStart=(.+)", unit, re.M)[1].split(), environment=variables)
@@ -198,31 +224,21 @@ class Browser:
             return response.read().decode()
 
 
-class WithSystemd(unittest.TestCase):
-    def test_the_guide_leads_to_a_link_an_email_the_alerts_and_a_backup(self) -> None:
-        self.reader = self.enterContext(Reader())
-        try:
-            self.install()
-            browser = self.add_a_webhook()
-            self.restart_everything()
-            self.follow_the_email(browser)
-            self.load_the_alerts()
-            self.back_up()
-        except BaseException:
-            self.reader.print_logs()
-            raise
+class Installing(unittest.TestCase):
+    reader: Reader
 
     def install(self) -> None:
         reader = self.reader
         reader.start_other_servers()
         reader.follow("Create your files")
-        # Only a test needs these: a private CA, a receiver on this machine, and less than three minutes of retries.
+        # Only a test needs these: a private CA, a receiver on this machine, and seconds in place of minutes.
         reader.edit("recadero.env", (
             f"RECADERO_CA_FILE={reader.etc}/ca.pem\nRECADERO_SMTP_CA_FILE={reader.etc}/ca.pem\n"
             f"RECADERO_ALLOW_NETS=127.0.0.1/32\nRECADERO_NAME_SERVERS={start_name_server()}\n"
-            "RECADERO_RETRY_DELAYS=1s,1s,1s\n"
+            "RECADERO_RETRY_DELAYS=1s,1s,1s\nRECADERO_ARCHIVE_INTERVAL=1s\n"
         ))
         reader.edit("secrets.env", "RECADERO_SMTP_USERNAME={}\nRECADERO_SMTP_PASSWORD='{}'\n".format(*SMTP_LOGIN))
+        reader.edit("recadero-exec")
         reader.follow("Set up the servers")
         findings = reader.follow("With systemd")
         self.assertNotRegex(findings, r"(?m)^(warning|problem)")
@@ -242,6 +258,21 @@ class WithSystemd(unittest.TestCase):
         listed = self.reader.type(f"RECADERO_API_TOKEN=$({command}) recadero endpoints list --workspace trial")
         self.assertRegex(listed, r"ep_\w+ +enabled")
         return browser
+
+
+class WithSystemd(Installing):
+    def test_the_guide_leads_to_a_link_an_email_the_alerts_and_a_backup(self) -> None:
+        self.reader = self.enterContext(Reader())
+        try:
+            self.install()
+            browser = self.add_a_webhook()
+            self.restart_everything()
+            self.follow_the_email(browser)
+            self.load_the_alerts()
+            self.back_up()
+        except BaseException:
+            self.reader.print_logs()
+            raise
 
     def restart_everything(self) -> None:
         reader = self.reader
@@ -296,8 +327,10 @@ class WithSystemd(unittest.TestCase):
         reader = self.reader
         # A daily job has none of this shell's variables.
         reader.type("unset REDISCLI_AUTH RECADERO_API_URL RECADERO_API_TOKEN")
+        until("the archive", lambda: list(reader.root.glob("var/lib/recadero/archive/**/*.rca")))
         reader.follow("Back up")
         (backup,) = (reader.etc / "backups").iterdir()
+        self.assertRegex(reader.type(f"tar -tf {backup}/archive.tar"), r"(?s)(?=.*archive/identity\.json).*\.rca")
         (workspace,) = yaml.safe_load((backup / "endpoints.yaml").read_text())["workspaces"]
         (endpoint,) = workspace["endpoints"]
         self.assertEqual((workspace["notify"], endpoint["url"]), (["you@example.com"], self.missing_page))
@@ -356,7 +389,10 @@ class OnKubernetes(unittest.TestCase):
         # The chart writes these defaults out, unless they would override a preset.
         for name in ("SUCCESS", "QUOTA_SCOPE", "ENTITLED_PLANS"):
             del defaults[f"RECADERO_{name}"]
-        expected = defaults | chosen
+        del defaults["RECADERO_RUN_WITHOUT"]
+        # Several pods need the bucket, which the file has in comments.
+        bucket = re.findall(r"^#(\w+)=(.+)", (folder / "recadero.env").read_text(), re.M)
+        expected = defaults | chosen | dict(bucket)
         actual = self.variables_of(pod)
         for name in ("HTTP_ADDR", "OPS_ADDR", "TRUSTED_PROXIES"):
             expected.pop(f"RECADERO_{name}")

@@ -70,7 +70,7 @@ class Restarts(unittest.TestCase):
         passwords = {user["name"]: user["password"] for user in users}
 
         def import_users(file: Path) -> None:
-            node.shell(f"rabbitmqctl import_definitions <{file}")
+            node.shell(f"rabbitmqctl import_definitions {file}")
             # The import continues after its command has ended.
             until("the import", lambda: {it["user"] for it in node.listed("list_permissions")} >= set(passwords))
 

@@ -83,6 +83,7 @@ class Release(unittest.TestCase):
             archive.extract(f"{name}/recadero", self.top)
         wanted = {
             "recadero", "recadero-bench", "LICENSE", "README.md", "CHANGELOG.md", "recadero.service", "recadero.env",
+            "recadero-exec",
             "completions/recadero.bash", "completions/recadero.fish", "completions/_recadero",
             "man/man1/recadero.1", "man/man1/recadero-serve.1", "man/man1/recadero-endpoints-apply.1",
             "man/man1/recadero-endpoints-allow-recovery.1",
