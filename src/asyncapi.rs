@@ -74,7 +74,7 @@ pub fn document(types: &EventTypes) -> Value {
         messages.insert(description.event_type.to_string(), event_message(description));
         schemas.insert(description.event_type.to_string(), event_schema(description));
     }
-    for kind in NoticeKind::ALL {
+    for kind in NoticeKind::OUTCOMES {
         messages.insert(kind.as_str().to_owned(), outcome_message(kind));
     }
     messages.insert(REJECTED.to_owned(), rejected_message());
@@ -116,7 +116,7 @@ fn channels(described: &[Description]) -> Value {
     };
     let queue = json!({"name": REJECTED, "durable": true, "exclusive": false, "autoDelete": false, "vhost": "/"});
     let event_types: Vec<_> = described.iter().map(|it| it.event_type.as_str()).collect();
-    let kinds = NoticeKind::ALL.map(NoticeKind::as_str);
+    let kinds = NoticeKind::OUTCOMES.map(NoticeKind::as_str);
     let audited = AuditAction::ALL.iter().copied().map(routing_key);
     let outcomes = kinds.iter().filter(|kind| **kind != NoticeKind::Audit.as_str());
     let routing_keys: Vec<_> = outcomes.map(|kind| (*kind).to_owned()).chain(audited).collect();
@@ -355,6 +355,7 @@ fn outcome_message(kind: NoticeKind) -> Value {
             )
         }
         NoticeKind::Audit => return audit_message(),
+        NoticeKind::Confirmation => unreachable!("it is not among the outcomes"),
         NoticeKind::Dropped => (
             "An event was dropped, or several within a minute, with their number.",
             DropReason::ALL.into_iter().filter(|reason| reason.sends_notice()).map(DropReason::as_str).collect(),

@@ -121,7 +121,8 @@ struct Run {
 /// The file contains the names of custom headers but not their values, which are secrets. Applying it keeps the current
 /// values. To move to another installation, use `--with-secrets`.
 ///
-/// The file has no events, logs or URLs for notices. Another installation refuses expired client certificates, and
+/// The file has no events or logs, no URLs for notices, and no addresses that workspaces have added. Another
+/// installation refuses expired client certificates, and
 /// assigns new ids, which receivers of `v2a` signatures must learn.
 #[derive(clap::Args, Clone)]
 struct Export {

@@ -7,6 +7,7 @@ use futures_util::{StreamExt, stream};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::settings::policy::Plans;
+use recadero_core::store::notice_addresses::NoticeAddress;
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{OutboxStore, QueryStore, StoreError};
 use recadero_redis::RedisStore;
@@ -97,6 +98,9 @@ async fn lacks_recipients(store: &RedisStore, plans: &Plans, workspace: &Workspa
     let record = store.workspace(workspace).await?;
     let has_addresses = record.as_ref().is_some_and(|record| !record.notify.is_empty());
     if has_addresses || !plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str())) {
+        return Ok(false);
+    }
+    if store.notice_addresses(workspace).await?.iter().any(NoticeAddress::is_confirmed) {
         return Ok(false);
     }
     Ok(store.notice_urls(workspace).await?.is_empty() && !store.routing(workspace).await?.routes.is_empty())

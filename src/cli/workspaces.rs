@@ -61,10 +61,10 @@ struct Changes {
     /// Plan, which decides whether the workspace can use webhooks
     #[arg(long)]
     plan: Option<String>,
-    /// E-mail address that gets the notices; repeat the flag for several. They replace the current addresses
+    /// E-mail address that gets the notices; repeat the flag for several. They replace the current addresses, except those that the workspace has added
     #[arg(long, value_name = "ADDRESS", value_delimiter = ',')]
     notify: Vec<String>,
-    /// Remove all addresses
+    /// Remove all addresses, except those that the workspace has added
     #[arg(long, conflicts_with = "notify")]
     no_notify: bool,
     /// Name to show in the console and in notices
@@ -194,12 +194,15 @@ async fn report(client: &Client, target: &Target, settings: &Record) -> anyhow::
     if target.json {
         return output::print(&output::json_lines([settings]));
     }
-    let addresses = text(&settings.value("notify"));
+    let mut addresses = Vec::from_iter(Some(text(&settings.value("notify"))).filter(|notify| !notify.is_empty()));
+    for address in confirmed_addresses(client, &target.workspace).await {
+        addresses.push(format!("{address} (added by the workspace)"));
+    }
     output::print(&output::fields([
         ("workspace", settings.text("id")),
         ("name", settings.text("name")),
         ("plan", settings.text("plan")),
-        ("notify", if addresses.is_empty() { "nobody".to_owned() } else { addresses }),
+        ("notify", if addresses.is_empty() { "nobody".to_owned() } else { addresses.join(", ") }),
         ("locale", settings.text("locale")),
     ]))
 }
@@ -211,10 +214,19 @@ async fn warn_of_mistakes(client: &Client, workspace: &WorkspaceId, settings: &R
     } else if settings.value("notify") == json!([])
         && let Ok(channels) = client.page(&format!("{}/notices", workspace_path(workspace))).await
         && channels.records.is_empty()
+        && confirmed_addresses(client, workspace).await.is_empty()
     {
         eprintln!(
             "warning: nobody is told when an endpoint of {workspace} fails; add an address with \
              `recadero workspaces set --notify`"
         );
     }
+}
+
+/// The addresses that the workspace has added and that get its notices. There are none if they cannot be read.
+async fn confirmed_addresses(client: &Client, workspace: &WorkspaceId) -> Vec<String> {
+    let added = client.page(&format!("{}/notices/addresses", workspace_path(workspace))).await;
+    let Ok(added) = added else { return Vec::new() };
+    let confirmed = added.records.iter().filter(|added| added.text("status") == "confirmed");
+    confirmed.map(|added| added.text("address")).collect()
 }

@@ -1,5 +1,6 @@
 //! When deliveries fail: what waits, what was dropped, and who is told.
 
+mod addresses;
 mod notices;
 mod outages;
 mod queue_positions;

@@ -8,5 +8,5 @@ pub mod dev;
 pub mod doctor;
 pub mod input;
 mod listen;
-mod missing;
+pub mod missing;
 mod safeguards;

@@ -1,6 +1,7 @@
 //! Values that several fixtures share.
 
 use recadero::store::lease::Lease;
+use recadero::store::notice_addresses::NoticeAddress;
 use recadero::store::records::{AttemptRow, Config, Workspace};
 use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
 use recadero_core::credentials::client_certificate::ClientCertificate;
@@ -62,5 +63,17 @@ pub fn attempt_row(lease: &Lease, outcome: Outcome) -> AttemptRow {
         config_version: 1,
         kept_whole: false,
         applied: None,
+    }
+}
+
+/// An address for notices that is not confirmed.
+pub fn notice_address(name: &str, requested_ms: u64) -> NoticeAddress {
+    NoticeAddress {
+        id: format!("na_{name}"),
+        address: format!("{name}@acme.test"),
+        code: format!("code-of-{name}"),
+        page: "https://hooks.example/console/confirm-address".to_owned(),
+        requested_ms,
+        confirmed_ms: None,
     }
 }

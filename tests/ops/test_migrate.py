@@ -18,7 +18,7 @@ from servers import BINARY, free_port
 from stores import Client, Clock, Cluster, Proxy, Sentinel, Store, read_lines, wait_for
 
 IS_FULL = os.environ.get("RECADERO_FAULTS") == "full"
-NEWEST_FORMAT = 8
+NEWEST_FORMAT = 9
 # How many installations are observed at the same time. They mostly wait.
 OBSERVED_AT_ONCE = 4
 # At how many steps `migrate` is killed, unless the long form is selected.
@@ -551,7 +551,7 @@ class Interruptions(OnADump):
                 overtaken, delivered = self.overtake_at(step)
                 self.assertEqual(changed_data(expected, overtaken), [])
                 self.assertEqual(changed_data(delivered, self.state()) + changed_data(self.state(), delivered), [])
-                self.assertEqual(self.store.redis("HMGET", "recadero:meta", "schema", "raising_from"), [b"8", None])
+                self.assertEqual(self.store.redis("HMGET", "recadero:meta", "schema", "raising_from"), [b"9", None])
 
     def overtake_at(self, step):
         """Holds up a run while another one completes and the queues are emptied. Returns the states after these two."""

@@ -27,6 +27,7 @@ use recadero::store::lease::{
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, PartitionStats};
 use recadero::store::memory::MemoryStore;
 use recadero::store::moves::MoveStep;
+use recadero::store::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};
 use recadero::store::notice_urls::{NoticeUrl, NoticeUrls};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::overview::Overview;
@@ -857,6 +858,18 @@ impl OutboxStore for Connection {
 
     async fn notice_urls(&self, workspace: &WorkspaceId) -> Result<NoticeUrls> {
         self.memory().notice_urls(workspace).await
+    }
+
+    async fn change_notice_addresses(
+        &self,
+        workspace: &WorkspaceId,
+        change: AddressChange<'_>,
+    ) -> Result<AddressChangeResult> {
+        self.memory().change_notice_addresses(workspace, change).await
+    }
+
+    async fn notice_addresses(&self, workspace: &WorkspaceId) -> Result<Vec<NoticeAddress>> {
+        self.memory().notice_addresses(workspace).await
     }
 }
 

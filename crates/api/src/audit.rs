@@ -134,9 +134,13 @@ fn new_entry(caller: &Caller, console: bool, action: AuditAction) -> AuditEntry 
         Caller::Workspace(_) => ActorKind::Workspace,
         Caller::Staff(_) => ActorKind::Staff,
     };
+    entry_of(Actor { kind, token: caller.token_name().map(str::to_owned), console }, action)
+}
+
+fn entry_of(actor: Actor, action: AuditAction) -> AuditEntry {
     AuditEntry {
         id: Uuid::new_v4().simple().to_string(),
-        actor: Actor { kind, token: caller.token_name().map(str::to_owned), console },
+        actor,
         action,
         endpoint: None,
         event: None,
@@ -199,7 +203,17 @@ impl Service {
 
     /// Records that someone searches the payloads of a workspace. The entry does not say for what.
     pub(crate) async fn record_search(self: &Arc<Self>, workspace: &WorkspaceId, reader: Proof<'_>) {
-        let entry = new_entry(reader.actor(), reader.is_console(), AuditAction::PayloadRead);
+        self.record_in(workspace, new_entry(reader.actor(), reader.is_console(), AuditAction::PayloadRead)).await;
+    }
+
+    /// Records that the owner of an address has confirmed it.
+    pub(crate) async fn record_confirmation(self: &Arc<Self>, workspace: &WorkspaceId) {
+        let actor = Actor { kind: ActorKind::Recipient, token: None, console: true };
+        self.record_in(workspace, entry_of(actor, AuditAction::AddressConfirmed)).await;
+    }
+
+    /// Records an entry, even if the request ends meanwhile.
+    async fn record_in(self: &Arc<Self>, workspace: &WorkspaceId, entry: AuditEntry) {
         let pending = Pending {
             service: Arc::clone(self),
             workspace: Some(workspace.clone()),

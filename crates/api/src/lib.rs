@@ -23,7 +23,7 @@ use crate::document::openapi;
 use crate::history::{attempts, dropped, event_log, events, replays, sequence, stats};
 use crate::intake::{event_types, publish, rejected};
 use crate::setup::{sample, verify};
-use crate::workspace::{audit_log, erasure, notices, workspaces};
+use crate::workspace::{audit_log, erasure, notice_addresses, notices, workspaces};
 
 pub mod access;
 pub mod console;
@@ -79,6 +79,8 @@ fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Service>> {
         .routes(routes!(notices::list))
         .routes(routes!(notices::put, notices::delete))
         .routes(routes!(notices::test))
+        .routes(routes!(notice_addresses::list, notice_addresses::add))
+        .routes(routes!(notice_addresses::delete))
         .routes(routes!(erasure::erase_contact))
         .routes(routes!(sessions::create))
         .routes(routes!(sessions::revoke_all))

@@ -71,6 +71,7 @@ pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
         .merge(webhooks::test_event::routes())
         .merge(platform::workspaces::routes())
         .merge(workspace::notices::routes())
+        .merge(workspace::addresses::routes())
         .merge(workspace::erasure::routes())
         .merge(workspace::event_types::routes())
         .merge(platform::search::routes())
@@ -87,6 +88,7 @@ pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
         .merge(access::sign_in::routes(service))
         .merge(layout::language::routes())
         .merge(setup::help::routes())
+        .merge(workspace::confirm_address::routes())
         .merge(access::view_as_customer::routes())
         .merge(layout::assets::routes())
 }

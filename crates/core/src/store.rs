@@ -99,6 +99,7 @@ pub mod maintenance;
 pub mod membership;
 #[doc(hidden)]
 pub mod moves;
+pub mod notice_addresses;
 pub mod notice_urls;
 pub mod outbox;
 mod queries;

@@ -41,7 +41,7 @@ use recadero_core::attempts::attempt::Shortage;
 use recadero_core::backoff::Backoff;
 use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::{NoticeOutcome, Telemetry, TelemetryEvent};
-use recadero_core::reporting::notice::{Channel, Notice};
+use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
 use recadero_core::store::notice_status::NoticeStatus;
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NOTICE_PAUSE_MAX, NoticeResult};
 use recadero_core::store::{Store, StoreError, notice_status};
@@ -393,7 +393,14 @@ fn conclude(
                 _ => Some(delay),
             });
             let outcome = if delay.is_some() { NoticeOutcome::Failed } else { NoticeOutcome::GivenUp };
-            emit(outcome, Some(&failure.to_string()));
+            let is_refused = matches!(failure, SendFailure::NoticeRefused(_) | SendFailure::Undeliverable(_));
+            if is_refused && notice.kind == NoticeKind::Confirmation {
+                // A customer's typing mistake must not raise the operator's alert. The customer sees it in the console.
+                let Notice { id, workspace, .. } = notice;
+                tracing::warn!(%workspace, notice = id, error = %failure, "e-mail to a new address refused");
+            } else {
+                emit(outcome, Some(&failure.to_string()));
+            }
             delay.map_or(NoticeResult::Done, NoticeResult::Retry)
         }
     }

@@ -5,6 +5,7 @@
 //! can be recognised.
 
 mod catching_up;
+mod confirmation;
 mod email_body;
 mod facts;
 mod what_to_do;
@@ -13,8 +14,9 @@ use std::sync::Arc;
 
 pub use email_body::EmailBody;
 use facts::{Facts, Lost};
-use recadero_core::reporting::notice::Notice;
+use recadero_core::reporting::notice::{Notice, NoticeKind};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::notice_addresses::mail_recipients;
 use recadero_core::store::{Store, StoreError};
 use url::Url;
 
@@ -52,8 +54,12 @@ impl EmailWriter {
 
     /// [`Self::write`], with the store's error.
     pub(crate) async fn email(&self, notice: &Notice) -> Result<Option<(Vec<String>, EmailBody)>, StoreError> {
+        if notice.kind == NoticeKind::Confirmation {
+            return confirmation::write(self, notice).await;
+        }
         let facts = self.read_facts(notice).await?;
-        let to = facts.workspace.as_ref().map(|workspace| workspace.notify.clone()).unwrap_or_default();
+        let added = self.store.notice_addresses(&notice.workspace).await?;
+        let to = mail_recipients(facts.workspace.as_ref().map_or(&[], |workspace| &workspace.notify), &added);
         if to.is_empty() {
             return Ok(None);
         }

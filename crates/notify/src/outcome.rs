@@ -95,7 +95,7 @@ pub struct AuditMessage<'a> {
 #[derive(Serialize, ToSchema)]
 struct AuditActor<'a> {
     /// `admin`, `staff` or `workspace` for the holder of such a token. `quota`, `gone`, `exhausted` or `recovery` for an
-    /// automatic change.
+    /// automatic change. `recipient` for the owner of an e-mail address.
     kind: &'a str,
     /// The name of the workspace token or staff token.
     #[schema(nullable = false)]

@@ -54,8 +54,8 @@ pub(super) enum Owner<'a> {
     Config(&'a WorkspaceId, &'a EndpointId),
     /// The body of an event. It stays the same when the event moves between lanes and the dropped list.
     Event(&'a WorkspaceId, &'a EventId),
-    /// A URL that gets the notices of a workspace.
-    NoticeUrl(&'a WorkspaceId, Channel),
+    /// The URL or the addresses that get the notices of a workspace on a channel.
+    Recipients(&'a WorkspaceId, Channel),
     /// The response to an attempt.
     Attempt(&'a WorkspaceId, &'a EndpointId, &'a EventId),
     /// A block of the archive, by its place. It can have the data of several workspaces.
@@ -66,7 +66,7 @@ impl Owner<'_> {
     fn workspace(&self) -> &str {
         match self {
             Self::Config(workspace, _) | Self::Event(workspace, _) => workspace.as_str(),
-            Self::NoticeUrl(workspace, _) | Self::Attempt(workspace, ..) => workspace.as_str(),
+            Self::Recipients(workspace, _) | Self::Attempt(workspace, ..) => workspace.as_str(),
             Self::Block(_) => "",
         }
     }
@@ -76,7 +76,7 @@ impl Owner<'_> {
         match self {
             Self::Config(workspace, endpoint) => format!("config {workspace}/{endpoint}"),
             Self::Event(workspace, event) => format!("event {workspace}/{event}"),
-            Self::NoticeUrl(workspace, channel) => format!("notices {workspace}/{channel}"),
+            Self::Recipients(workspace, channel) => format!("notices {workspace}/{channel}"),
             Self::Attempt(workspace, endpoint, event) => format!("attempt {workspace}/{endpoint}/{event}"),
             Self::Block(place) => format!("block {place}"),
         }
@@ -232,7 +232,7 @@ mod tests {
             (Owner::Config(&workspace, &endpoint), "AWVuYwFhAgICAgICAgICAgICAwMDAwMDAwMDAwMDd+GI0owJ6yCEjRlphiQ8Tv7x"),
             (Owner::Event(&workspace, &event), "AWVuYwFhAgICAgICAgICAgICAwMDAwMDAwMDAwMDd+FvLAQjDMb8f3KEMjCK7JNd"),
             (
-                Owner::NoticeUrl(&workspace, Channel::Slack),
+                Owner::Recipients(&workspace, Channel::Slack),
                 "AWVuYwFhAgICAgICAgICAgICAwMDAwMDAwMDAwMDd+EaDJHNTv2rLFdA6ofk9lpC",
             ),
             (

@@ -115,8 +115,8 @@ pub(super) const WORKSPACE_KEYS: &[(&str, &str, &str)] = &[
     (
         "key",
         "hash",
-        "record, plan, rate, notice URLs, routing and its version, token generation, endpoint counts, partial events, \
-         external ids, the budget of scans",
+        "record, plan, rate, URLs and addresses for notices, routing and its version, token generation, endpoint counts, \
+         partial events, external ids, the budget of scans",
     ),
     ("configs", "hash", "the configurations of its endpoints, as JSON"),
     ("failures", "sorted set", "the window of the error quota; see health/endpoint_state.lua"),

@@ -4,6 +4,7 @@ use recadero_core::attempts::remark::Remark;
 use recadero_core::settings::policy::MenuPath;
 use recadero_core::store::records::Endpoint;
 
+use crate::console::addresses::{Addresses, Confirmation};
 use crate::console::audit::Audit;
 use crate::console::batches::Batches;
 use crate::console::chat::Chat;
@@ -85,6 +86,8 @@ texts! {
         repair: Repair,
         replay: Replay,
         notices: Notices,
+        addresses: Addresses,
+        confirmation: Confirmation,
         erasure: Erasure,
         conditions: Conditions,
         setup: Setup,
@@ -107,6 +110,7 @@ static GENERAL_LATIN_AMERICAN: Texts = latin_american(general::spanish(Texts::SP
 
 const fn latin_american(mut texts: Texts) -> Texts {
     texts.webhooks.add = "Agregar webhook";
+    texts.addresses.add = "Agregar dirección";
     texts
 }
 

@@ -1,5 +1,6 @@
 //! The texts of the console, in a file for each page or subject.
 
+pub mod addresses;
 pub mod audit;
 pub mod batches;
 pub mod chat;

@@ -105,6 +105,21 @@ pub enum ProblemReason {
     /// The receiver of the demo does not exist, or does not support the behaviour.
     ReceiverNotFound,
 
+    // Addresses for notices
+    InvalidMailAddress,
+    AddressLimit {
+        limit: usize,
+    },
+    /// Too many links were sent for the workspace or to the address.
+    TooManyLinks {
+        wait_hours: u64,
+    },
+    NoMailServer,
+    /// The installation lacks the public URL or the storage format that addresses need.
+    AddressesUnavailable,
+    /// The workspace has neither settings nor endpoints.
+    WorkspaceNotSetUp,
+
     // Fields
     ControlCharacters,
     TooLong {

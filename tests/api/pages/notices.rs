@@ -14,7 +14,7 @@ const WORKSPACE: &str = "/v1/workspaces/acme";
 const LIST: &str = "/console/workspaces/acme";
 const NOTICES: &str = "/console/workspaces/acme/notices";
 const NOBODY: &str = "Nobody is notified if a webhook fails.";
-const WHOM_TO_ASK: &str = "ask the platform";
+const NO_ADDRESS: &str = "This workspace has no address.";
 
 /// Whether the list of webhooks and the page of notices warn.
 async fn warnings(browser: &mut Browser) -> [bool; 2] {
@@ -29,16 +29,16 @@ async fn the_console_says_that_nobody_gets_notices_until_there_is_an_address_or_
     service.endpoint().await;
     assert_eq!(warnings(&mut browser).await, [true, true]);
     let page = browser.get(NOTICES).await;
-    assert!(page.text.contains(WHOM_TO_ASK), "{}", page.text);
+    assert!(page.text.contains(NO_ADDRESS), "{}", page.text);
 
     browser.send(&page, &format!("{NOTICES}/slack"), &[("url", "https://hooks.slack.example/a")]).await;
     assert_eq!(warnings(&mut browser).await, [false, false]);
-    assert!(browser.get(NOTICES).await.text.contains(WHOM_TO_ASK));
+    assert!(browser.get(NOTICES).await.text.contains(NO_ADDRESS));
 
     service.delete(&format!("{WORKSPACE}/notices/slack")).await;
     service.patch(WORKSPACE, r#"{"notify":["ana@acme.test"]}"#).await;
     assert_eq!(warnings(&mut browser).await, [false, false]);
-    assert!(!browser.get(NOTICES).await.text.contains(WHOM_TO_ASK));
+    assert!(!browser.get(NOTICES).await.text.contains(NO_ADDRESS));
 }
 
 async fn an_address_is_no_recipient_without_a_mail_server(kind: StoreKind) {

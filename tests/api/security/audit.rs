@@ -110,6 +110,7 @@ async fn prepare(service: &Service, operation: &Operation) -> Prepared {
             ("PUT", "{channel}") => text(r#"{"url":"https://new.example/"}"#),
             ("PUT", _) | ("PATCH", "{workspace}") => text(r#"{"plan":"advanced"}"#),
             ("PATCH", _) => text(r#"{"url":"https://new.example/"}"#),
+            (_, "addresses") => text(r#"{"address":"ana@acme.test"}"#),
             (_, "tokens" | "staff-tokens") => text(r#"{"name":"ERP"}"#),
             (_, "endpoints") => text(r#"{"url":"https://new.example/","events":["*"]}"#),
             (_, "test") => text(r#"{"event_type":"message.sent"}"#),
@@ -118,6 +119,7 @@ async fn prepare(service: &Service, operation: &Operation) -> Prepared {
         },
         fields: match name {
             "{channel}" => vec![("url", url)],
+            "addresses" => vec![("address", text("ana@acme.test"))],
             "new" => vec![("url", url), ("events", all), ("lanes", text("1"))],
             "edit" => vec![("url", url), ("events", all), ("lanes", text("1")), ("key", version)],
             "enable" => vec![("anyway", text("1"))],
@@ -167,6 +169,10 @@ async fn every_audited_operation_leaves_an_entry(kind: StoreKind) {
         let revokes = [AuditAction::WorkspaceDeleted, AuditAction::TokensRevoked].contains(&action);
         let workspace = if revokes { "other" } else { "acme" };
         let mut path = path_of(operation, workspace, &prepared.endpoint, &prepared.event);
+        if path.contains("/addresses/") {
+            let added = service.post("/v1/workspaces/acme/notices/addresses", r#"{"address":"bo@acme.test"}"#).await;
+            path = path.replace("some-token", added.body["id"].as_str().unwrap());
+        }
         if path.ends_with("/some-token") {
             let staff = service.post("/v1/staff-tokens", r#"{"name":"Support"}"#).await.body;
             path = path.replace("some-token", staff["id"].as_str().unwrap());

@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 
 use crate::command_line::dev::{call, start_empty};
 use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
-use crate::service::Service;
+use crate::rig::until;
+use crate::service::{Service, TIMEOUT};
 
 const KEYS: (&str, &str) = ("RECADERO_TOKEN_KEYS", "a-key-for-the-tokens-of-tests-0123456789");
 
@@ -137,4 +138,17 @@ async fn a_token_has_the_workspace_and_the_scopes_that_were_asked_for() {
         let (status, printed) = run_as(&dev, ADMIN_TOKEN, &format!("tokens create {flags}")).await;
         assert!(status == expected && printed.contains(text), "{flags}: {status}: {printed}");
     }
+}
+
+#[tokio::test]
+async fn dev_prints_the_link_that_confirms_an_address() {
+    let dev = start_empty(&[], &[]).await;
+    printed(&dev, "workspaces set acme --plan advanced").await;
+    call(&dev, "POST", "/v1/workspaces/acme/notices/addresses", json!({"address": "ana@acme.test"})).await;
+    let page = dev.http() + "/console/confirm-address";
+    until("the e-mail is printed", TIMEOUT, async || dev.log().contains(&page)).await;
+    let log = dev.log();
+    assert!(log.contains("e-mail to ana@acme.test: Confirm your address"), "{log}");
+    let link = log.split_whitespace().find(|word| word.starts_with(&page)).unwrap();
+    assert!(reqwest::get(link).await.unwrap().text().await.unwrap().contains("ana@acme.test"));
 }

@@ -17,7 +17,7 @@ use crate::service::{Service, TIMEOUT, with_servers};
 const WARNING: &str = "incomplete setup";
 
 /// Runs `doctor`, and returns its exit status and the texts of its findings with this severity.
-pub(super) async fn doctor(severity: &str, variables: &[(&str, &str)]) -> (i32, Vec<String>) {
+pub async fn doctor(severity: &str, variables: &[(&str, &str)]) -> (i32, Vec<String>) {
     let closed = Port::take();
     let address = format!("127.0.0.1:{}", closed.number());
     let defaults = [

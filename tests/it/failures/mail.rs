@@ -1,5 +1,6 @@
 //! Notices by e-mail, sent to a real SMTP server and parsed as a mail client does.
 
+mod addresses;
 mod losses;
 mod on_virtual_time;
 mod replies;

@@ -38,11 +38,11 @@ async fn an_empty_store_starts_in_the_newest_format_and_processes_of_every_role_
         processes.push(installation.clone().with("RECADERO_ROLES", role).serve().await);
     }
     let meta = meta(&redis).await;
-    assert_eq!((meta["schema"].as_str(), gauges(&processes[0]).await), ("8", (8.0, 0.0)));
+    assert_eq!((meta["schema"].as_str(), gauges(&processes[0]).await), ("9", (9.0, 0.0)));
     let registered = meta.iter().filter(|(field, _)| field.starts_with("process:"));
     let versions: Vec<_> =
         registered.map(|(_, process)| process.split(' ').skip(1).take(2).collect::<Vec<_>>()).collect();
-    assert_eq!(versions, [["8", env!("CARGO_PKG_VERSION")]; 4]);
+    assert_eq!(versions, [["9", env!("CARGO_PKG_VERSION")]; 4]);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -61,8 +61,8 @@ async fn format_3_stays_until_migrate_raises_it_and_the_log_the_metrics_and_doct
     );
 
     let (status, output) = run(&["migrate"], &installation.variables()).await;
-    assert!(status == 0 && output.contains("from format 3 to format 8"), "{output}");
-    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (8.0, 0.0)).await;
+    assert!(status == 0 && output.contains("from format 3 to format 9"), "{output}");
+    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (9.0, 0.0)).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -99,6 +99,22 @@ async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_
     until("the request is accepted", TIMEOUT, async || process.api("PATCH", &endpoint, Some(&body)).await.0 == 200)
         .await;
     assert_eq!(process.api("PATCH", &endpoint, Some(&conditional)).await.0, 200);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_address_for_notices_is_refused_until_the_storage_format_is_9() {
+    let (redis, _rabbit, installation) = start().await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "8", "partitions", &PARTITIONS]).await;
+    let api = installation.clone().with("RECADERO_ROLES", "api").with("RECADERO_PUBLIC_URL", "https://hooks.test");
+    let process = api.serve().await;
+    set_plan(&process, "acme").await;
+    let address = json!({"address": "ana@acme.test"});
+    let add = async || process.api("POST", "/v1/workspaces/acme/notices/addresses", Some(&address)).await;
+    let (status, problem) = add().await;
+    assert!(status == 409 && problem["detail"].as_str().unwrap().contains("storage format 9"), "{problem}");
+    assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
+    until("the request is accepted", TIMEOUT, async || add().await.0 == 200).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -174,7 +190,7 @@ async fn bodies_and_summaries_are_compact_from_format_4_on_and_both_forms_are_re
     };
     deliver(["a", "b"]).await;
     assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
-    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (8.0, 0.0)).await;
+    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (9.0, 0.0)).await;
     deliver(["c", "d"]).await;
 
     let is_text = async |list: String| {
@@ -220,10 +236,10 @@ async fn a_process_of_any_role_stops_when_the_format_becomes_one_that_it_cannot_
     for role in ["api", "router"] {
         processes.push(installation.clone().with("RECADERO_ROLES", role).serve().await);
     }
-    redis.cli(&["HSET", "recadero:meta", "schema", "9"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "10"]).await;
     for mut process in processes {
         assert_eq!(process.wait(TIMEOUT).await, 2);
-        assert!(process.log().contains("schema version 9,") && process.log().contains("use a newer release"));
+        assert!(process.log().contains("schema version 10,") && process.log().contains("use a newer release"));
     }
 }
 

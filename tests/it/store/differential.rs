@@ -183,6 +183,10 @@ const TIMEOUT_RESULTS: &[&str] = &["renewed Ok(true)", "renewed Ok(false)"];
 /// The same for a run with chat channels.
 const CHAT_RESULTS: &[&str] = &["format: Slack", "Some(429)"];
 
+/// The same for a run with addresses for notices.
+const ADDRESS_RESULTS: &[&str] =
+    &["addresses Ok(Stored)", "addresses Ok(Outdated)", "addresses Ok(NoWorkspace)", "kind: Confirmation"];
+
 /// The same for a run with many 429s.
 const THROTTLED_RESULTS: &[&str] = &["pace: 1, delivered: 0", "pace: 4, delivered"];
 
@@ -246,6 +250,12 @@ async fn the_stores_agree_on_batches() {
 #[tokio::test]
 async fn the_stores_agree_on_steps_of_the_clock() {
     assert_stores_agree(Run::new(Profile::ClockSteps, 200, OPS / 2), CLOCK_RESULTS).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_addresses_for_notices() {
+    assert_stores_agree(Run::new(Profile::Addresses, 770, OPS / 2), ADDRESS_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -10,6 +10,7 @@ use recadero::store::append::ReservedPermits;
 use recadero::store::ephemeral::EphemeralKey;
 use recadero::store::hand_over::HandoverRequest;
 use recadero::store::lease::{Commit, Pool};
+use recadero::store::notice_addresses::AddressChange;
 use recadero::store::outbox::NoticeResult;
 use recadero::store::records::{ResendFrom, Unblock};
 use recadero::store::redis::{Durability, Options, RedisStore};
@@ -93,6 +94,9 @@ async fn every_store_operation_is_reported() {
     store.audit_log(Some(&workspace), Seek::First, 10).await.expect("audit_log");
     store.put_notice_url(&workspace, Channel::Slack, None).await.expect("put_notice_url");
     store.notice_urls(&workspace).await.expect("notice_urls");
+    let no_change = AddressChange { before: &[], after: &[], to_confirm: None };
+    store.change_notice_addresses(&workspace, no_change).await.expect("change_notice_addresses");
+    store.notice_addresses(&workspace).await.expect("notice_addresses");
     store.token_generation(&workspace).await.expect("token_generation");
     store.quota(&workspace).await.expect("quota");
     let attempts = store.attempts(&workspace, &endpoint, None, 10).await.expect("attempts");

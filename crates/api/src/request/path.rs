@@ -33,6 +33,18 @@ pub struct NoticePath {
     pub channel: Channel,
 }
 
+/// One of a workspace's addresses for notices in the path. The caller has access to the workspace.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Path)]
+pub struct AddressPath {
+    /// The id of the workspace.
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
+    pub workspace: WorkspaceId,
+    /// The id of the address.
+    #[param(pattern = "^na_[0-9a-f]{32}$")]
+    pub id: String,
+}
+
 /// The endpoint in the path. The caller has access to its workspace, but the endpoint does not have to exist.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
@@ -131,6 +143,15 @@ impl<S: Send + Sync> FromRequestParts<S> for NoticePath {
                 .with_reason(ProblemReason::PageNotFound)
         };
         Ok(Self { workspace, channel: channel.ok_or_else(unknown)? })
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for AddressPath {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let WorkspacePath(workspace) = WorkspacePath::from_request_parts(parts, state).await?;
+        Ok(Self { workspace, id: path_parameter(parts, state, "id").await? })
     }
 }
 

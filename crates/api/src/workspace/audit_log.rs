@@ -50,7 +50,7 @@ pub struct AuditView {
 #[schema(as = Actor)]
 struct ActorView {
     /// `admin`, `staff` or `workspace` for the holder of such a token, `quota`, `gone`, `exhausted` or `recovery` for an automatic
-    /// change.
+    /// change, and `recipient` for the owner of an e-mail address.
     kind: &'static str,
     /// The name of the workspace token or staff token.
     token: Option<String>,

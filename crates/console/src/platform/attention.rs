@@ -26,7 +26,7 @@ use recadero_core::store::ignored_types::IgnoredType;
 use recadero_core::store::records::{Attempt, Endpoint};
 
 use self::selection::{Count, Criterion, Selection, SelectionLink};
-use super::workspace_link::{WorkspaceLink, readable_record};
+use super::workspace_link::{WorkspaceLink, readable_recipients, readable_record};
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::state::{State, StateWithCause};
@@ -224,8 +224,8 @@ async fn workspaces(
         let record = readable_record(service, id, omissions).await;
         WorkspaceRow {
             link: WorkspaceLink::new(page, id, &record),
+            notified: readable_recipients(service, id, &record, omissions).await,
             plan: if record.plan.is_empty() { service.policy.plans.default.clone() } else { record.plan },
-            notified: record.notify.join(", "),
             failing,
             disabled,
             queued,

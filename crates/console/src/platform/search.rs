@@ -20,7 +20,7 @@ use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::search::{Found, Search};
 
-use super::workspace_link::{WorkspaceLink, readable_record};
+use super::workspace_link::{WorkspaceLink, readable_recipients, readable_record};
 use crate::events::workspace_event;
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
@@ -114,7 +114,7 @@ async fn search(
     }
     let with_addresses = async |id: WorkspaceId| {
         let record = readable_record(&service, &id, &omissions).await;
-        (WorkspaceLink::new(&page, &id, &record), record.notify.join(", "))
+        (WorkspaceLink::new(&page, &id, &record), readable_recipients(&service, &id, &record, &omissions).await)
     };
     let with_workspace = async |webhook: Webhook| {
         let workspace = WorkspaceLink::find(&service, &page, &webhook.workspace, &omissions).await;

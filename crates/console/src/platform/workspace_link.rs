@@ -38,3 +38,15 @@ pub async fn readable_record(service: &Service, id: &WorkspaceId, omissions: &Om
     let state = omissions.unless_failed(service.workspace(id).await, || StorePart::Workspace(id.clone()));
     state.map(|state| state.record).unwrap_or_default()
 }
+
+/// The addresses that get the notices of a workspace, separated by commas. Those that cannot be read are left out.
+pub async fn readable_recipients(
+    service: &Service,
+    id: &WorkspaceId,
+    record: &Workspace,
+    omissions: &Omissions,
+) -> String {
+    let recipients =
+        omissions.unless_failed(service.mail_recipients(id, record).await, || StorePart::Workspace(id.clone()));
+    recipients.unwrap_or_else(|| record.notify.clone()).join(", ")
+}

@@ -111,5 +111,6 @@ async fn row(service: &Service, page: &Page, id: &WorkspaceId) -> Result<Row, St
     let WorkspaceState { record, is_set, is_entitled } = service.workspace(id).await?;
     let endpoints = service.endpoint_ids(id).await?.len();
     let link = WorkspaceLink::new(page, id, &record);
-    Ok(Row { link, plan: record.plan, is_entitled, endpoints, is_set, notified: record.notify.join(", ") })
+    let notified = service.mail_recipients(id, &record).await?.join(", ");
+    Ok(Row { link, plan: record.plan, is_entitled, endpoints, is_set, notified })
 }

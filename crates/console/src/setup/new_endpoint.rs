@@ -32,5 +32,5 @@ async fn show_once(page: Page, at: EndpointPath, State(service): State<Arc<Servi
         return Ok(page.context.redirect(&endpoint_path(&at)));
     }
     let page = page.in_workspace(&service, &at.workspace).await?;
-    Ok(secret::page(&service, page, &at.workspace, &endpoint, secret::Occasion::EndpointAdded))
+    Ok(secret::page(&service, page, &at.workspace, &endpoint, secret::Occasion::EndpointAdded).await)
 }

@@ -16,6 +16,8 @@ use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::test_event::sample_type;
 use crate::widgets::webhook_name::WebhookName;
+use crate::workspace::addresses::AddressForm;
+use crate::workspace::notices::{lacks_recipients, notices_path};
 
 /// Why the secret is shown.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -108,10 +110,15 @@ struct Secret<'a> {
     is_unverified: bool,
     endpoint_path: String,
     snippets: Snippets,
+    /// Whether the webhook is new, and nobody would be told of its failure.
+    asks_for_recipient: bool,
+    /// `None` if no address can be added.
+    address_form: Option<AddressForm>,
+    notices_path: String,
 }
 
 /// The secret, after someone has created it or asked for it.
-pub fn page(
+pub async fn page(
     service: &Service,
     page: Page,
     workspace: &WorkspaceId,
@@ -126,6 +133,7 @@ pub fn page(
     };
     let path = format!("/workspaces/{workspace}/endpoints/{}", endpoint.id);
     let offers_test = occasion == Occasion::EndpointAdded && !endpoint.config.unverified;
+    let asks_for_recipient = occasion == Occasion::EndpointAdded && lacks_recipients(service, workspace).await;
     let secret = Secret {
         breadcrumbs: page.breadcrumbs(vec![
             Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(path.clone()) },
@@ -145,6 +153,9 @@ pub fn page(
         is_unverified: endpoint.config.unverified,
         endpoint_path: format!("{}{path}", page.base()),
         snippets: Snippets::new(texts, service.policy.signature.as_deref()),
+        asks_for_recipient,
+        address_form: service.confirmation_page().is_ok().then(|| AddressForm::new(&page, workspace).in_place()),
+        notices_path: format!("{}{}", page.base(), notices_path(workspace)),
         page,
     };
     show(&secret)

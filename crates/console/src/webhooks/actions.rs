@@ -104,7 +104,7 @@ async fn show_secret(
         Some(_) => secret::Occasion::SecretRotated,
         None => secret::Occasion::SecretRevealed,
     };
-    Ok(secret::page(&service, page, &at.workspace, &endpoint, occasion))
+    Ok(secret::page(&service, page, &at.workspace, &endpoint, occasion).await)
 }
 
 fn secret_path(at: &EndpointPath) -> String {

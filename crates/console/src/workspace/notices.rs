@@ -10,11 +10,13 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{NoticePath, WorkspacePath};
+use recadero_api::workspace::notice_addresses::{AddressStatus, AddressView};
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::policy::MailServer;
 
+use super::addresses::AddressForm;
 use crate::access::form::Submission;
 use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show_as};
@@ -31,10 +33,29 @@ struct Notices {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     path: String,
-    addresses: Vec<String>,
+    /// The addresses that the platform has set.
+    notify: Vec<String>,
+    added: Vec<AddressView>,
+    /// The form, or why no address can be added.
+    address_form: Result<AddressForm, String>,
     may_send_mail: bool,
     lacks_recipients: bool,
     channels: Vec<ChannelForm>,
+}
+
+impl Notices {
+    /// What became of the link of an address that is not confirmed.
+    fn link_state(&self, added: &AddressView) -> Option<Text> {
+        let texts = self.texts;
+        match added.status {
+            AddressStatus::Confirmed => None,
+            AddressStatus::LinkWaiting => Some(texts.addresses.link_waiting),
+            AddressStatus::LinkSent => Some(texts.addresses.link_sent),
+            AddressStatus::LinkFailed => Some(texts.addresses.link_failed),
+            AddressStatus::LinkExpired => Some(texts.addresses.link_expired),
+            AddressStatus::NoMailServer => Some(texts.notices.no_mail_server),
+        }
+    }
 }
 
 /// A channel with its form.
@@ -58,6 +79,8 @@ struct Change {
     secret: Option<String>,
     value: String,
     error: Option<Problem>,
+    /// The form for an address, after it was refused.
+    address_form: Option<AddressForm>,
 }
 
 pub fn routes() -> Router<Arc<Service>> {
@@ -70,12 +93,28 @@ pub fn routes() -> Router<Arc<Service>> {
 
 /// Whether nobody gets the notices of a workspace. If that cannot be read, the page that asks is shown without its warning.
 pub async fn lacks_recipients(service: &Service, workspace: &WorkspaceId) -> bool {
-    service.workspace(workspace).await.is_ok_and(|state| !gets_mail(service, &state.record.notify))
-        && service.notice_urls(workspace).await.is_ok_and(|urls| urls.is_empty())
+    has_recipients(service, workspace).await.is_ok_and(|has_recipients| !has_recipients)
 }
 
-fn gets_mail(service: &Service, addresses: &[String]) -> bool {
-    !addresses.is_empty() && service.policy.mail_server != MailServer::Absent
+async fn has_recipients(service: &Service, workspace: &WorkspaceId) -> Result<bool, Problem> {
+    if service.policy.mail_server != MailServer::Absent {
+        let record = service.workspace(workspace).await?.record;
+        if !service.mail_recipients(workspace, &record).await?.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(!service.notice_urls(workspace).await?.is_empty())
+}
+
+/// Shows the page with the form for an address, which has been refused.
+pub async fn show_refused_address(
+    page: Page,
+    service: &Service,
+    workspace: &WorkspaceId,
+    form: AddressForm,
+    problem: Problem,
+) -> Result<Response, Problem> {
+    show(page, service, workspace, Change { address_form: Some(form), error: Some(problem), ..Change::default() }).await
 }
 
 async fn list(
@@ -135,13 +174,12 @@ async fn test(page: Page, at: NoticePath, State(service): State<Arc<Service>>) -
     Ok(flash.redirect(&page, &notices_path(&at.workspace)))
 }
 
-fn notices_path(workspace: &WorkspaceId) -> String {
+pub fn notices_path(workspace: &WorkspaceId) -> String {
     format!("/workspaces/{workspace}/notices")
 }
 
 async fn show(page: Page, service: &Service, workspace: &WorkspaceId, change: Change) -> Result<Response, Problem> {
     let urls = service.notice_urls(workspace).await?;
-    let addresses = service.workspace(workspace).await?.record.notify;
     let page = page.in_workspace(service, workspace).await?;
     let texts = page.texts;
     let form = |channel: Channel| {
@@ -162,14 +200,21 @@ async fn show(page: Page, service: &Service, workspace: &WorkspaceId, change: Ch
         }
     };
     let status = change.error.as_ref().map_or(StatusCode::OK, Problem::status);
+    let channels = Channel::WITH_URL.map(form).into();
+    let address_form = match service.confirmation_page() {
+        Ok(_) => Ok(change.address_form.unwrap_or_else(|| AddressForm::new(&page, workspace))),
+        Err(problem) => Err(explain(texts, &problem).text),
+    };
     let notices = Notices {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(texts.notices.title)]),
         texts,
         path: format!("{}{}", page.base(), notices_path(workspace)),
-        lacks_recipients: urls.is_empty() && !gets_mail(service, &addresses),
-        addresses,
+        lacks_recipients: lacks_recipients(service, workspace).await,
+        notify: service.workspace(workspace).await?.record.notify,
+        added: service.notice_addresses(workspace).await?,
+        address_form,
         may_send_mail: service.policy.mail_server != MailServer::Absent,
-        channels: Channel::WITH_URL.map(form).into(),
+        channels,
         page,
     };
     Ok(show_as(status, &notices))

@@ -86,6 +86,8 @@ names! {
         MemoryReports = "memory_reports",
         /// Read how much memory the servers use.
         MemoryUsage = "memory_usage",
+        /// Read the addresses that a workspace has added for its notices.
+        NoticeAddresses = "notice_addresses",
         /// Read the URLs that get the notices of a workspace.
         NoticeUrls = "notice_urls",
         /// Notify a deliverer of lanes that have become ready.
@@ -102,6 +104,8 @@ names! {
         PutIfAbsent = "put_if_absent",
         /// Record what the memory of a partition is used for.
         PutMemoryReport = "put_memory_report",
+        /// Change the addresses that a workspace has added for its notices.
+        PutNoticeAddresses = "put_notice_addresses",
         /// Set a URL that gets the notices of a workspace.
         PutNoticeUrl = "put_notice_url",
         /// Store the record of a replay.

@@ -16,9 +16,28 @@ pub fn is_mail_address(text: &str) -> bool {
     has_valid_length && is_domain && !has_misplaced_dot && local.chars().all(is_allowed)
 }
 
+/// The same text for all spellings of an address that usually reach one mailbox: in any letter case, with any `+tag`, with or
+/// without dots before the `@`, and with the domain in Unicode or ASCII. It is for limits, and is no address.
+pub fn mailbox(address: &str) -> String {
+    let (local, domain) = address.rsplit_once('@').unwrap_or((address, ""));
+    let name = local.split('+').next().unwrap_or(local).replace('.', "");
+    let domain = url::Host::parse(domain).map_or_else(|_| domain.to_owned(), |host| host.to_string());
+    format!("{name}@{domain}").to_lowercase()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn spellings_of_an_address_have_one_mailbox() {
+        for spelling in
+            ["Ana.Ruiz@München.example", "anaruiz+1@xn--mnchen-3ya.example", "a.n.a.ruiz+a+b@MÜNCHEN.example"]
+        {
+            assert_eq!(mailbox(spelling), mailbox("anaruiz@münchen.example"), "{spelling}");
+        }
+        assert_ne!(mailbox("ana@a.example"), mailbox("ana@b.example"));
+    }
 
     #[test]
     fn addresses_of_the_wrong_form_are_refused() {

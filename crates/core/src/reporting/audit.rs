@@ -57,6 +57,8 @@ names! {
         RejectedReplayed = "rejected_replayed",
         /// A staff token was revoked.
         StaffTokenRevoked = "staff_token_revoked",
+        /// An address for notices was confirmed.
+        AddressConfirmed = "address_confirmed",
     }
     with serde, all_as_slice, parse;
 }
@@ -79,6 +81,8 @@ names! {
         Exhausted = "exhausted",
         /// The holder of a staff token.
         Staff = "staff",
+        /// The owner of an e-mail address, with the link that was sent there.
+        Recipient = "recipient",
     }
     with serde, all_as_slice, parse;
 }

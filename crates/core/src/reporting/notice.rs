@@ -101,7 +101,7 @@ names! {
 pub const EVICTION_WARNING_PREFIX: &str = "evicted-";
 
 names! {
-    /// What a notice is about. The names are the routing keys on `recadero.outcomes`.
+    /// What a notice is about. The names of the [outcomes](Self::OUTCOMES) are routing keys on `recadero.outcomes`.
     #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
     pub enum NoticeKind {
         /// An endpoint was disabled.
@@ -114,8 +114,15 @@ names! {
         Dropped = "event.dropped",
         /// The audit log has a new entry. The routing key also has the action.
         Audit = "audit",
+        /// An address was added, and its owner is asked to confirm it. Only that address gets the notice.
+        Confirmation = "address.confirmation",
     }
-    with all, parse;
+    with parse;
+}
+
+impl NoticeKind {
+    /// The kinds that are published on `recadero.outcomes`.
+    pub const OUTCOMES: [Self; 5] = [Self::Disabled, Self::Enabled, Self::Warning, Self::Dropped, Self::Audit];
 }
 
 names! {
@@ -141,6 +148,9 @@ names! {
 impl Channel {
     /// The channels that lead to a URL of the workspace.
     pub const WITH_URL: [Self; 3] = [Self::Slack, Self::Teams, Self::Webhook];
+
+    /// The channels that lead to the workspace's owner.
+    pub const TO_OWNER: [Self; 4] = [Self::Mail, Self::Slack, Self::Teams, Self::Webhook];
 }
 
 impl fmt::Display for Channel {
@@ -160,7 +170,7 @@ pub struct Notice {
     pub at_ms: u64,
     /// The workspace of the endpoint. Empty if an audit entry belongs to none.
     pub workspace: WorkspaceId,
-    /// The endpoint. Empty if an audit entry is about none.
+    /// The endpoint. Empty if the notice is about none.
     pub endpoint: EndpointId,
     /// The event, if the notice is about a single one.
     pub event: Option<EventId>,
@@ -200,12 +210,12 @@ impl Notice {
     }
 
     /// Whether this notice also goes to the owner of the endpoint: it is about something that the owner should know and has
-    /// not done. Every notice goes to AMQP.
+    /// not done.
     pub fn is_for_owner(&self) -> bool {
         match self.kind {
             NoticeKind::Disabled | NoticeKind::Warning => true,
             NoticeKind::Enabled => self.reason == EnableReason::Recovered.as_str(),
-            NoticeKind::Dropped | NoticeKind::Audit => false,
+            NoticeKind::Dropped | NoticeKind::Audit | NoticeKind::Confirmation => false,
         }
     }
 }

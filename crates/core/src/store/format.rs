@@ -10,7 +10,7 @@
 pub use crate::observe::store_status::MigrationStep;
 
 /// The format that an empty store starts in.
-pub const FORMAT_NEWEST: u64 = 8;
+pub const FORMAT_NEWEST: u64 = 9;
 
 /// The first format with compressed bodies and packed summaries.
 pub const FORMAT_COMPACT: u64 = 4;
@@ -98,3 +98,7 @@ pub const FORMAT_METADATA: u64 = 8;
 /// The first format in which routers hold the events of a whole second by default. If a router of format 8 took over more
 /// messages than its prefetch and then stopped, RabbitMQ would reorder them.
 pub const FORMAT_LARGE_PREFETCH: u64 = 9;
+
+/// The first format with the addresses that a workspace adds for its notices. A release of format 8 would send them nothing,
+/// keep them when it deletes the workspace, and leave them out when it changes the encryption key.
+pub const FORMAT_NOTICE_ADDRESSES: u64 = 9;

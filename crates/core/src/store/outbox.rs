@@ -12,6 +12,7 @@
 //! | event dropped after its retries | `dropped-<endpoint>-<seq>` | now |
 //! | events dropped for another reason | `dropped-<endpoint>-<reason>-<minute>` | when the minute is over |
 //! | new entry of the audit log | `audit-<id of the entry>` | now |
+//! | link that confirms an address, only by e-mail | `confirmation-<address id>-<requested_ms>` | now |
 //!
 //! - The reason of *endpoint enabled* is always `manual`.
 //! - A warning about the quota has the id of the workspace or of the endpoint, depending on the scope of the quota. It is
@@ -25,7 +26,7 @@
 //!
 //! # Order
 //!
-//! All notices except those about drops and the audit log describe the state of an endpoint. For each endpoint they are
+//! All notices except those about drops, the audit log and addresses describe the state of an endpoint. For each endpoint they are
 //! sent to RabbitMQ one after another, each after the previous one was sent. A program that follows the state must not end
 //! up with an outdated one, however often sending fails and however many notifiers there are.
 //!
@@ -36,13 +37,14 @@
 //! The length of the outbox is limited in two steps. From [`OUTBOX_ENTRIES_MAX`] entries on, all drops are counted by
 //! the minute. From [`OUTBOX_ENTRIES_SUPPRESS`] on, new notices about drops, warnings and the audit log are
 //! suppressed and only counted. Disabling and enabling an endpoint always cause a notice, and so do certificates that
-//! expire.
+//! expire and addresses that have to be confirmed.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 
 use super::Result;
+use super::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};
 use super::notice_urls::{NoticeUrl, NoticeUrls};
 use crate::ids::{Partition, WorkspaceId};
 use crate::reporting::notice::{Channel, Notice};
@@ -88,6 +90,18 @@ pub trait OutboxStore: Send + Sync {
 
     /// Returns the URLs of a workspace.
     async fn notice_urls(&self, workspace: &WorkspaceId) -> Result<NoticeUrls>;
+
+    /// Replaces the addresses that a workspace has added, unless they have changed since the caller read them. In the same
+    /// step it records the [notice](NoticeAddress::notice) for the address to confirm, unless the outbox has it already. The
+    /// addresses are deleted with the workspace.
+    async fn change_notice_addresses(
+        &self,
+        workspace: &WorkspaceId,
+        change: AddressChange<'_>,
+    ) -> Result<AddressChangeResult>;
+
+    /// Returns the addresses that a workspace has added.
+    async fn notice_addresses(&self, workspace: &WorkspaceId) -> Result<Vec<NoticeAddress>>;
 }
 
 /// A leased notice for one channel.

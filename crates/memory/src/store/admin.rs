@@ -45,7 +45,7 @@ impl AdminStore for MemoryStore {
     async fn delete_workspace(&self, id: &WorkspaceId) -> Result<Option<u64>> {
         let mut state = self.lock();
         let now_ms = state.now_ms;
-        state.outbox_of(id).urls.remove(id);
+        state.outbox_of(id).delete_recipients(id);
         let workspace = state.workspaces.get_mut(id).filter(|workspace| workspace.exists());
         let Some(workspace) = workspace else { return Ok(None) };
         let dropped = workspace.endpoints.values().map(|endpoint| endpoint.backlog_events).sum();
@@ -146,7 +146,7 @@ impl AdminStore for MemoryStore {
         changed.error_quota.failures.remove_endpoint(endpoint);
         changed.raise_routing_version(now_ms);
         if !changed.exists() {
-            state.outbox_of(workspace).urls.remove(workspace);
+            state.outbox_of(workspace).delete_recipients(workspace);
         }
         Ok(Some(deleted.backlog_events))
     }

@@ -1,10 +1,11 @@
-//! Leases notices to notifiers, and keeps the URLs that get them.
+//! Leases notices to notifiers, and keeps the URLs and addresses that get them.
 
 use async_trait::async_trait;
 use recadero_core::clock::millis;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::reporting::notice::Channel;
 use recadero_core::store::Result;
+use recadero_core::store::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};
 use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult, OutboxStore};
 
@@ -84,5 +85,32 @@ impl OutboxStore for MemoryStore {
 
     async fn notice_urls(&self, workspace: &WorkspaceId) -> Result<NoticeUrls> {
         Ok(self.lock().outbox_of(workspace).urls.get(workspace).cloned().unwrap_or_default())
+    }
+
+    async fn change_notice_addresses(
+        &self,
+        workspace: &WorkspaceId,
+        change: AddressChange<'_>,
+    ) -> Result<AddressChangeResult> {
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        if state.notice_addresses(workspace) != change.before {
+            return Ok(AddressChangeResult::Outdated);
+        }
+        if !state.workspaces.get(workspace).is_some_and(WorkspaceState::exists) {
+            return Ok(AddressChangeResult::NoWorkspace);
+        }
+        let outbox = state.outbox_of(workspace);
+        outbox.addresses.insert(workspace.clone(), change.after.to_vec());
+        if let Some(address) = change.to_confirm
+            && !outbox.entries.contains_key(&(address.notice_id(), Channel::Mail))
+        {
+            outbox.record(&address.notice(workspace, now_ms), now_ms);
+        }
+        Ok(AddressChangeResult::Stored)
+    }
+
+    async fn notice_addresses(&self, workspace: &WorkspaceId) -> Result<Vec<NoticeAddress>> {
+        Ok(self.lock().notice_addresses(workspace).to_vec())
     }
 }

@@ -90,7 +90,8 @@ impl QueryStore for MemoryStore {
         for (id, workspace) in workspaces {
             let endpoints = workspace.endpoints.values().filter(|_| search.has_endpoints);
             let configs = endpoints.map(|endpoint| (endpoint.id.clone(), endpoint.config.clone())).collect();
-            if search.examine(id, workspace.record.as_ref(), configs, &mut found).is_break() {
+            if search.examine(id, workspace.record.as_ref(), state.notice_addresses(id), configs, &mut found).is_break()
+            {
                 break;
             }
         }

@@ -37,6 +37,7 @@ use recadero_core::store::journal::ArchiveLink;
 use recadero_core::store::journal::Record;
 use recadero_core::store::lease::{LEASE_MARGIN, Pool};
 use recadero_core::store::maintenance::PartitionStats;
+use recadero_core::store::notice_addresses::NoticeAddress;
 use tokio::sync::mpsc;
 
 pub use self::audit_log::AuditLog;
@@ -153,6 +154,12 @@ impl State {
 
     pub fn outbox(&mut self, partition: Partition) -> &mut Outbox {
         self.outboxes.entry(partition).or_default()
+    }
+
+    /// The addresses that a workspace has added.
+    pub fn notice_addresses(&self, workspace: &WorkspaceId) -> &[NoticeAddress] {
+        let outbox = self.outboxes.get(&Partition::of(workspace, self.partitions));
+        outbox.and_then(|outbox| outbox.addresses.get(workspace)).map_or(&[], Vec::as_slice)
     }
 
     /// The outbox of a workspace's partition.

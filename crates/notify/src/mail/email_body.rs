@@ -34,7 +34,7 @@ const EXCERPT_LINES_MAX: usize = 6;
 const NAME_CHARS_MAX: usize = 120;
 
 /// The colour of links and buttons, unless the operator has one.
-const ACCENT: &str = "#3b3bd6";
+pub(super) const ACCENT: &str = "#3b3bd6";
 
 /// The text of an e-mail.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,7 +45,7 @@ pub struct EmailBody {
     pub text: String,
     /// The body as HTML.
     pub html: String,
-    /// The page of the endpoint in the console.
+    /// The page of the console that the e-mail leads to.
     pub link: Option<String>,
 }
 

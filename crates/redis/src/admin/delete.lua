@@ -8,7 +8,7 @@
 --@include health/endpoint_state lanes/backlog admin/token_generation append/partial_events admin/stored_routing
 --@include admin/external_ids journal/erasures
 --@records deleted_endpoint
---@constants URL_CHANNELS NOTICE_URL_PREFIX ERASED_WORKSPACE
+--@constants PEOPLE_CHANNELS RECIPIENTS_PREFIX ERASED_WORKSPACE
 local workspace = workspaces[1]
 if not is_routing_unchanged(workspace.key, args.routing) then return delete_reply{has_routing_changed = true} end
 if args.deletes_workspace then
@@ -53,7 +53,7 @@ if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'reco
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))
   -- Without its last workspace, the store would look like one that was never used.
   call('HSET', workspace.partition.key, 'had_workspace', 1)
-  for _, channel in ipairs(URL_CHANNELS) do call('HDEL', workspace.key, NOTICE_URL_PREFIX .. channel) end
+  for _, channel in ipairs(PEOPLE_CHANNELS) do call('HDEL', workspace.key, RECIPIENTS_PREFIX .. channel) end
 end
 save()
 return delete_reply{dropped = dropped}

@@ -15,10 +15,11 @@ use crate::connection::reply::{array, bytes};
 use crate::encoding::stored_config;
 use crate::encryption::{Owner, retire_keys};
 use crate::lanes::event::StoredEvent;
+use crate::outbox::recipients_field;
 use crate::queries::all_partitions::WorkspacePosition;
 use crate::queries::query_replies::split_dropped;
 use crate::queries::scripts::{DroppedReply, Page, ReadDropped};
-use crate::schema::constants::{ELEMENTS_PER_EVENT, ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
+use crate::schema::constants::{ELEMENTS_PER_EVENT, ENDPOINT_KIND, QUEUE_KIND};
 use crate::scripts::arguments::{Digits, Key};
 
 /// The maximum number of events, attempts or other values in one step.
@@ -98,7 +99,7 @@ impl RedisStore {
         let mut position = WorkspacePosition::default();
         while let Some(workspaces) = self.next_workspaces(&mut position).await? {
             for (partition, workspace) in workspaces {
-                values += self.reencrypt_notice_urls(partition, &workspace).await?;
+                values += self.reencrypt_recipients(partition, &workspace).await?;
                 let mut command = redis::cmd("HKEYS");
                 command.arg(self.keys.configs(partition, &workspace));
                 for endpoint in self.strings(&command).await? {
@@ -155,12 +156,12 @@ impl RedisStore {
         replacements.apply(self).await
     }
 
-    async fn reencrypt_notice_urls(&self, partition: Partition, workspace: &WorkspaceId) -> Result<u64> {
+    async fn reencrypt_recipients(&self, partition: Partition, workspace: &WorkspaceId) -> Result<u64> {
         let mut count = 0;
-        for channel in Channel::WITH_URL {
-            let renew = |url: &[u8]| self.encryption.renew(Owner::NoticeUrl(workspace, channel), url);
-            let (key, field) = (self.keys.workspace(partition, workspace), format!("{NOTICE_URL_PREFIX}{channel}"));
-            // The URL may change before it is replaced, so read it again.
+        for channel in Channel::TO_OWNER {
+            let renew = |value: &[u8]| self.encryption.renew(Owner::Recipients(workspace, channel), value);
+            let (key, field) = (self.keys.workspace(partition, workspace), recipients_field(channel));
+            // The value may change before it is replaced, so read it again.
             for _ in 0..PASSES_MAX {
                 match self.reencrypt_field(key.clone(), &field, renew).await? {
                     0 => break,

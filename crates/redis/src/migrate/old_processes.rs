@@ -151,7 +151,7 @@ impl Migration {
 mod tests {
     use super::*;
 
-    const OWN: &str = "addr=a name=recadero-migrate@h/format-8 db=0 cmd=client|list";
+    const OWN: &str = "addr=a name=recadero-migrate@h/format-9 db=0 cmd=client|list";
 
     fn look(lines: &[&str], format: u64) -> (Vec<String>, usize) {
         let mut found = OldProcesses::default();
@@ -164,12 +164,12 @@ mod tests {
         let lines = [
             OWN,
             "addr=b name=recadero-api@old db=0 cmd=hget",
-            "addr=c name=recadero-api@new/format-8 db=0 cmd=hget",
+            "addr=c name=recadero-api@new/format-9 db=0 cmd=hget",
             "addr=d name=recadero-api@other db=1 cmd=hget",
             "addr=e name=shop db=0 cmd=evalsha",
-            "addr=f name=recadero-api@previous/format-5 db=0 cmd=hget",
+            "addr=f name=recadero-api@previous/format-8 db=0 cmd=hget",
         ];
-        let old = ["recadero-api@old", "recadero-api@previous/format-5"];
+        let old = ["recadero-api@old", "recadero-api@previous/format-8"];
         assert_eq!(look(&lines, 3), (old.map(str::to_owned).to_vec(), 0));
     }
 

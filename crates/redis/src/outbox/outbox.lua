@@ -6,11 +6,12 @@
 -- Changes of an endpoint's state are published one after the other. The next one waits at `+inf`, and is named by
 -- `next <member>`. `last <endpoint>` is the last of them.
 --
--- The fields `notices_<channel>` of a workspace's hash have the URLs that get its notices.
+-- The fields `notices_<channel>` of a workspace's hash have the URLs that get its notices, and `notices_mail` the
+-- addresses that it has added.
 --@include scripts/frame
 --@records notice endpoint_notice outbox_member
 --@constants CHANNELS PEOPLE_CHANNELS AMQP_CHANNEL MAIL_CHANNEL OUTBOX_ENTRIES_SUPPRESS DROP_NOTICE_PERIOD_MS
---@constants NOTICE_URL_PREFIX SUPPRESSED_NOTICES_FIELD BEHIND_WARNING_KIND
+--@constants RECIPIENTS_PREFIX SUPPRESSED_NOTICES_FIELD BEHIND_WARNING_KIND
 local Outbox = {}
 
 -- Stores a notice, with the next number unless it has one. Returns its number.
@@ -41,7 +42,7 @@ end
 -- A damaged workspace may have any URL once it is repaired. An error would interrupt an eviction, and other workspaces would
 -- then have to free the memory.
 function Outbox.may_have_notice_url(workspace, channel)
-  return redis.pcall('HEXISTS', workspace.key, NOTICE_URL_PREFIX .. channel) ~= 0
+  return redis.pcall('HEXISTS', workspace.key, RECIPIENTS_PREFIX .. channel) ~= 0
 end
 
 -- Records a notice. If it is recorded already, it is sent again and keeps its place in the order.

@@ -31,9 +31,24 @@ declare_scripts! {
         /// `None` removes it.
         url: Option<Bytes>,
     } -> bool;
+
+    PutNoticeAddresses = "put_notice_addresses" {
+        /// The stored value that the caller has read. Empty if there was none.
+        read_addresses: Bytes,
+        /// `None` removes all.
+        addresses: Option<Bytes>,
+        /// The id of the notice to record.
+        notice_id: Option<String>,
+    } -> AddressesReply;
 }
 
 replies! {
+    struct AddressesReply {
+        is_outdated: bool,
+        /// Whether the workspace does not exist.
+        is_missing: bool,
+    }
+
     struct NoticeReply {
         id: String,
         channel: String,

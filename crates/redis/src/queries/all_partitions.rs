@@ -7,8 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use recadero_core::ids::{EndpointId, EventId, LaneId, Partition, WorkspaceId};
+use recadero_core::reporting::notice::Channel;
 use recadero_core::store::damage::{Omissions, Readable, StorePart};
 use recadero_core::store::maintenance::PartitionStats;
+use recadero_core::store::notice_addresses::NoticeAddress;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
 use recadero_core::store::records::{Config, Workspace};
 use recadero_core::store::search::{Found, Search};
@@ -21,6 +23,7 @@ use crate::append::id_digest;
 use crate::connection::reply::{array, bytes, corrupt, number, optional_string, string};
 use crate::encoding::stored_config;
 use crate::maintenance::split_path;
+use crate::outbox::recipients_field;
 
 /// An endpoint with the time by which it is sorted.
 type Ranked = (u64, (WorkspaceId, EndpointId));
@@ -152,22 +155,31 @@ impl RedisStore {
             && let Some(targets) = scan.next_workspaces(&mut position).await?
         {
             let records = scan.send(&targets, workspace_of, |commands, (partition, workspace)| {
-                commands.cmd("HGET").arg(self.keys.workspace(*partition, workspace)).arg("record");
+                let key = self.keys.workspace(*partition, workspace);
+                commands.cmd("HMGET").arg(key).arg("record").arg(recipients_field(Channel::Mail));
             });
             let records = records.await?;
             let with_configs = if search.has_endpoints { &targets[..] } else { &[] };
             let mut replies = scan.read_configs(with_configs).await?.into_iter();
             for ((_, workspace), record) in targets.iter().zip(records) {
-                let record =
-                    scan.omissions.unless_failed(parse_workspace(record), || StorePart::Workspace(workspace.clone()));
+                let part = || StorePart::Workspace(workspace.clone());
+                let parsed = scan.omissions.unless_failed(self.parse_searched(workspace, record), part);
+                let (record, added) = parsed.unwrap_or_default();
                 let configs = scan.decode_configs(workspace, replies.next().unwrap_or_default())?;
-                if search.examine(workspace, record.flatten().as_ref(), configs, &mut found).is_break() {
+                if search.examine(workspace, record.as_ref(), &added, configs, &mut found).is_break() {
                     break;
                 }
             }
         }
         found.is_incomplete = scan.finish(())?.is_incomplete;
         Ok(found)
+    }
+
+    /// Reads the record of a workspace and the addresses that it has added.
+    fn parse_searched(&self, workspace: &WorkspaceId, reply: Value) -> Result<(Option<Workspace>, Vec<NoticeAddress>)> {
+        let mut fields = array(reply)?.into_iter();
+        let record = parse_workspace(fields.next().unwrap_or(Value::Nil))?;
+        Ok((record, self.decode_addresses(workspace, fields.next().unwrap_or(Value::Nil))?))
     }
 
     pub(crate) async fn search_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {

@@ -15,7 +15,7 @@ use recadero_core::reporting::delay_warnings::{
 };
 use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::reporting::loss::{LOSS_PAUSE_MS, LOSS_WARNING_PREFIX};
-use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX};
+use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX, NoticeKind};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, PROGRESS_EVENTS_MIN, PROGRESS_PERIOD_MS};
 use recadero_core::settings::found_pace::{AFTER_PAUSE_MS, IDLE_MS_MAX, THROTTLING_WINDOW_MS};
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
@@ -58,8 +58,8 @@ pub const SUPPRESSED_NOTICES_FIELD: &str = "suppressed_notices";
 pub const MEMORY_REPORT_FIELD: &str = "memory";
 /// The fields that count the backlog of inactive endpoints begin with this. The status follows: `disabled` or `paused`.
 pub const INACTIVE_BACKLOG_PREFIX: &str = "held_";
-/// The fields of a workspace's hash that store URLs for notices begin with this. The name of the channel follows.
-pub const NOTICE_URL_PREFIX: &str = "notices_";
+/// The fields of a workspace's hash that store URLs and addresses for notices begin with this. The name of the channel follows.
+pub const RECIPIENTS_PREFIX: &str = "notices_";
 
 /// The kind with which the warning `behind` is stored. A release that does not know a warning's reason takes it for one about
 /// the quota, but it leaves an unknown kind to a process that knows it.
@@ -270,7 +270,6 @@ fn names() -> Vec<(&'static str, String)> {
         format!("{{{}}}", names.join(", "))
     };
     let letter = |letter: u8| lua_string(&char::from(letter).to_string());
-    let for_people: Vec<_> = Channel::ALL.into_iter().filter(|channel| *channel != Channel::Amqp).collect();
     vec![
         ("PARTITION_KIND", lua_string(PARTITION_KIND)),
         ("WORKSPACE_PREFIX", lua_string(&format!("{WORKSPACE_KIND}:"))),
@@ -280,7 +279,8 @@ fn names() -> Vec<(&'static str, String)> {
         ("SUPPRESSED_NOTICES_FIELD", lua_string(SUPPRESSED_NOTICES_FIELD)),
         ("MEMORY_REPORT_FIELD", lua_string(MEMORY_REPORT_FIELD)),
         ("INACTIVE_BACKLOG_PREFIX", lua_string(INACTIVE_BACKLOG_PREFIX)),
-        ("NOTICE_URL_PREFIX", lua_string(NOTICE_URL_PREFIX)),
+        ("CONFIRMATION_KIND", lua_string(NoticeKind::Confirmation.as_str())),
+        ("RECIPIENTS_PREFIX", lua_string(RECIPIENTS_PREFIX)),
         ("EXTERNAL_ID_PREFIX", lua_string(EXTERNAL_ID_PREFIX)),
         ("ORIGINAL_SEQ_PREFIX", lua_string(ORIGINAL_SEQ_PREFIX)),
         ("RECEIVED_PREFIX", lua_string(RECEIVED_PREFIX)),
@@ -291,8 +291,7 @@ fn names() -> Vec<(&'static str, String)> {
         ("PROCESS_PREFIX", lua_string(PROCESS_PREFIX)),
         ("UNKNOWN_IDENTITY", lua_string(&UNKNOWN_IDENTITY.to_string())),
         ("CHANNELS", list(&Channel::ALL)),
-        ("PEOPLE_CHANNELS", list(&for_people)),
-        ("URL_CHANNELS", list(&Channel::WITH_URL)),
+        ("PEOPLE_CHANNELS", list(&Channel::TO_OWNER)),
         ("AMQP_CHANNEL", lua_string(Channel::Amqp.as_str())),
         ("MAIL_CHANNEL", lua_string(Channel::Mail.as_str())),
         ("ENDPOINT_MISSING", lua_string(ENDPOINT_MISSING)),

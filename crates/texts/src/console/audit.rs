@@ -37,6 +37,7 @@ texts! {
                 AuditAction::ContactErased => { en: "Contact data erased", es: "Datos de un contacto borrados" }
                 AuditAction::RejectedReplayed => { en: "Rejected events resent", es: "Eventos rechazados reenviados" }
                 AuditAction::StaffTokenRevoked => { en: "Staff token revoked", es: "Token de soporte revocado" }
+                AuditAction::AddressConfirmed => { en: "Address confirmed", es: "Dirección confirmada" }
             }
         }
         actor(actor: ActorKind) -> Text {
@@ -44,6 +45,7 @@ texts! {
                 ActorKind::Admin => { en: "Administrator", es: "Administrador" }
                 ActorKind::Workspace => { en: "Workspace token", es: "Token del espacio de trabajo" }
                 ActorKind::Staff => { en: "Support staff", es: "Equipo de soporte" }
+                ActorKind::Recipient => { en: "Owner of the address", es: "Titular de la dirección" }
                 ActorKind::Quota => { en: "Error quota", es: "Cuota de errores" }
                 ActorKind::Exhausted => { en: "Last attempt of an event", es: "Último intento de un evento" }
                 ActorKind::Gone => { en: "Receiver (URL gone)", es: "Receptor (URL eliminada)" }

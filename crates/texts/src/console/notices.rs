@@ -19,11 +19,11 @@ texts! {
             en: "Add Slack, Microsoft Teams or your own program below.",
             es: "Puedes conectar Slack, Microsoft Teams o tu propio programa más abajo.",
         }
-        no_address {
-            en: "This workspace has no address. To get e-mails, ask the platform's support to add yours.",
-            es: "Este espacio de trabajo no tiene ninguna dirección. Para recibir correos, pide al soporte de la \
-                 plataforma que registre la tuya.",
+        add_address {
+            en: "Add an e-mail address, Slack, Microsoft Teams or your own program below.",
+            es: "Puedes indicar un correo electrónico o conectar Slack, Microsoft Teams o tu propio programa más abajo.",
         }
+        no_address { en: "This workspace has no address.", es: "Este espacio de trabajo no tiene ninguna dirección." }
         no_mail_server {
             en: "No e-mail is sent, because the platform has not set up a mail server.",
             es: "No se envía ningún correo, porque la plataforma no ha configurado un servidor de correo.",

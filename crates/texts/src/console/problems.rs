@@ -184,6 +184,32 @@ texts! {
                     en: "Too many test events are in progress. Try again in a few seconds.",
                     es: "Hay demasiados eventos de prueba en curso. Inténtalo de nuevo en unos segundos.",
                 }
+                ProblemReason::InvalidMailAddress => {
+                    en: "Enter one e-mail address, such as name@example.com.",
+                    es: "Escribe una sola dirección de correo, como nombre@example.com.",
+                }
+                ProblemReason::AddressLimit { limit } => {
+                    en: format!("A workspace can add at most {limit} addresses. Remove one first."),
+                    es: format!("Un espacio de trabajo admite como máximo {limit} direcciones. Elimina una primero."),
+                }
+                ProblemReason::TooManyLinks { wait_hours } => {
+                    en: format!("Too many links were requested. Use one that has arrived, or try again in {wait_hours} h."),
+                    es: format!("Se han pedido demasiados enlaces. Usa uno que ya haya llegado o inténtalo de nuevo \
+                                 dentro de {wait_hours} h."),
+                }
+                ProblemReason::NoMailServer => {
+                    en: "You can't add an address, because the platform has not set up a mail server.",
+                    es: "No puedes indicar una dirección, porque la plataforma no ha configurado un servidor de correo.",
+                }
+                ProblemReason::AddressesUnavailable => {
+                    en: "You can't add an address here yet. To get e-mails, ask the platform's support to add yours.",
+                    es: "Aún no puedes indicar una dirección aquí. Para recibir correos, pide al soporte de la \
+                         plataforma que registre la tuya.",
+                }
+                ProblemReason::WorkspaceNotSetUp => {
+                    en: "Add a webhook first.",
+                    es: "Crea primero un webhook.",
+                }
                 ProblemReason::RejectedEventNotFound => {
                     en: "This event is no longer in the list.",
                     es: "Este evento ya no está en la lista.",

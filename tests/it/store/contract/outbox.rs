@@ -2,6 +2,7 @@
 
 use recadero::store::append::Append;
 use recadero::store::lease::{Commit, NextStep};
+use recadero::store::notice_addresses::{AddressChange, AddressChangeResult};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
 use recadero::store::records::{Config, PutResult};
@@ -10,7 +11,7 @@ use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::{Channel, DropReason, NoticeKind};
 use recadero_core::settings::policy::Policy;
 
-use crate::fixtures::{client_certificate, endpoint_config};
+use crate::fixtures::{client_certificate, endpoint_config, notice_address};
 use crate::store::backends::Open;
 use crate::store::store_fixture::{MINUTE, SECOND, StoreFixture, ep, ev, failed, lane, partition_of, ws};
 
@@ -18,6 +19,7 @@ promises! {
     a_leased_notice_is_not_available_to_others_until_its_lease_ends,
     a_notice_is_settled_per_channel,
     notices_to_the_owner_also_go_to_the_urls_of_the_workspace,
+    addresses_change_only_from_what_was_read_and_their_link_goes_only_to_e_mail,
     a_failed_notice_is_due_again_after_the_delay,
     a_postponed_notice_is_due_after_the_delay_and_not_counted_as_tried,
     notices_are_returned_longest_due_first,
@@ -87,6 +89,23 @@ async fn notices_to_the_owner_also_go_to_the_urls_of_the_workspace(open: &Open) 
     assert_eq!(channels().await, [Channel::Amqp], "the owner has enabled it");
     store.delete_workspace(&ws("w")).await.expect("delete");
     assert_eq!(store.notice_urls(&ws("w")).await.expect("read").len(), 0);
+}
+
+async fn addresses_change_only_from_what_was_read_and_their_link_goes_only_to_e_mail(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    let store = &fixture.store;
+    let added = [notice_address("ana", 1)];
+    let change = AddressChange { before: &[], after: &added, to_confirm: added.first() };
+    let apply = async |workspace| store.change_notice_addresses(&ws(workspace), change).await.expect("change");
+    assert_eq!(apply("unknown").await, AddressChangeResult::NoWorkspace);
+    assert_eq!(apply("w").await, AddressChangeResult::Stored);
+    let notices: Vec<_> = fixture.settle_notices().await.into_iter().map(|it| (it.channel, it.notice)).collect();
+    assert_eq!(notices, [(Channel::Mail, added[0].notice(&ws("w"), notices[0].1.at_ms))]);
+    assert_eq!(apply("w").await, AddressChangeResult::Outdated);
+    assert_eq!(fixture.notices().await, []);
+    assert_eq!(store.notice_addresses(&ws("w")).await.expect("read"), added);
+    store.delete_workspace(&ws("w")).await.expect("delete");
+    assert_eq!(store.notice_addresses(&ws("w")).await.expect("read"), []);
 }
 
 async fn a_failed_notice_is_due_again_after_the_delay(open: &Open) {

@@ -13,6 +13,7 @@ use recadero::store::lease::{
     Claim, ClaimRequest, Commit, DueQuery, Follower, Lease, NextStep, Pool, Postponement, Token,
 };
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
+use recadero::store::notice_addresses::{AddressChange, NoticeAddress};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{AttemptRow, Config, ResendFrom, Switch, Unblock, Workspace};
@@ -74,6 +75,8 @@ pub enum Op {
     Workspaces(Seek<WorkspaceId>, Option<String>, usize),
     PutWorkspace(WorkspaceId, Workspace),
     PutNoticeUrl(WorkspaceId, Channel, Option<NoticeUrl>),
+    /// Sets the addresses, and sends the first its link. With `true`, the caller has not read the current ones.
+    PutNoticeAddresses(WorkspaceId, Vec<NoticeAddress>, bool),
     DeleteWorkspace(WorkspaceId),
     Routing(WorkspaceId),
     Endpoint(WorkspaceId, EndpointId),
@@ -292,6 +295,13 @@ impl Subject {
                     .await
                     .map(|urls| urls.into_values().map(|it| it.url).collect::<Vec<_>>());
                 format!("{result} {}", text(urls))
+            }
+            Op::PutNoticeAddresses(workspace, after, is_blind) => {
+                let read = store.notice_addresses(workspace).await;
+                let before = if *is_blind { &[] } else { read.as_deref().unwrap_or_default() };
+                let change = AddressChange { before, after, to_confirm: after.first() };
+                let result = text(store.change_notice_addresses(workspace, change).await);
+                format!("addresses {result} {}", text(read))
             }
             Op::DeleteWorkspace(workspace) => text(store.delete_workspace(workspace).await),
             Op::Routing(workspace) => {

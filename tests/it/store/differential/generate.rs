@@ -35,6 +35,7 @@ use super::apply::{Observed, Op};
 use super::batches::{self, Batches};
 use super::profile::Profile;
 use crate::fixtures::client_certificate;
+use crate::fixtures::notice_address;
 use crate::store::backends::{ALL_PARTITIONS, PARTITIONS};
 
 /// What is added to a commit's `seq` to make it wrong. No lane reaches that event during a run. Otherwise a repeat of
@@ -239,6 +240,9 @@ impl Generator {
         }
         if self.profile == Profile::Borrowing && self.chance(40) {
             return Op::TakeBack(if self.chance(4) { u64::MAX } else { self.random.random_range(1..400) });
+        }
+        if self.profile == Profile::Addresses && self.chance(10) {
+            return self.put_notice_addresses();
         }
         if self.profile == Profile::Moves
             && self.chance(12)
@@ -481,6 +485,21 @@ impl Generator {
             self.planned.push(Op::Pass(self.policy.timeout + LEASE_MARGIN));
         }
         Op::Disable(workspace, endpoint)
+    }
+
+    /// Ids of notices repeat, and sometimes the workspace has just been deleted.
+    fn put_notice_addresses(&mut self) -> Op {
+        let workspace = self.workspaces.choose(&mut self.random).expect("there are some").clone();
+        let names = &["ana", "bo"][..self.random.random_range(0..=2)];
+        let name = |name| format!("{name}-of-{workspace}");
+        let addresses = names.iter().map(|it| notice_address(&name(it), self.random.random_range(0..4))).collect();
+        let put = Op::PutNoticeAddresses(workspace.clone(), addresses, self.chance(4));
+        if !self.chance(20) {
+            return put;
+        }
+        self.planned.push(put);
+        self.endpoints.remove(&workspace);
+        Op::DeleteWorkspace(workspace)
     }
 
     fn put_notice_url(&mut self, workspace: WorkspaceId) -> Op {

@@ -51,6 +51,12 @@ const GROUPS: &[(&[Profile], &[Change])] = &[
     (&[Profile::Archive, Profile::UnbatchedArchive], JOURNAL_BUGS),
     (&[Profile::Visits], VISIT_BUGS),
     (&[Profile::Moves], MOVE_BUGS),
+    (&[Profile::Addresses], ADDRESS_BUGS),
+];
+
+const ADDRESS_BUGS: &[Change] = &[
+    ("if id and call('HEXISTS', partition.notices, id) == 0 then", "if id then"),
+    ("in ipairs(PEOPLE_CHANNELS) do call('HDEL'", "in ipairs({'slack', 'teams', 'webhook'}) do call('HDEL'"),
 ];
 
 const MOVE_BUGS: &[Change] = &[

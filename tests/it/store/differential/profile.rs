@@ -33,11 +33,13 @@ pub enum Profile {
     HealthyArchive,
     /// Batches, and up to 64 lanes, whose number often changes. Waiting events move to the new ones.
     Moves,
+    /// Workspaces add and remove addresses for notices.
+    Addresses,
 }
 
 impl Profile {
     /// A run can only be selected by name, or get fresh seeds, if its profile is listed here.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Plain,
         Self::Visits,
         Self::Batches,
@@ -54,6 +56,7 @@ impl Profile {
         Self::Healthy,
         Self::HealthyArchive,
         Self::Moves,
+        Self::Addresses,
     ];
 
     pub fn named(name: &str) -> Option<Self> {
@@ -69,6 +72,7 @@ impl Profile {
             200..300 => Self::ClockSteps,
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
+            770..780 => Self::Addresses,
             780..790 => Self::Chat,
             790..800 => Self::Throttled,
             800..810 => Self::Healthy,

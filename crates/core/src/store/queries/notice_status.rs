@@ -1,4 +1,4 @@
-//! Whether the owner of a disabled endpoint was told, for the platform's support.
+//! Whether the owner of a disabled endpoint was told, for the platform's support, and whether an address got its link.
 //!
 //! The outbox forgets a notice when it is done with it, so the notifier keeps the result as a text that expires. Rejected: a
 //! field of the endpoint's record, which every delivery reads.
@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::ids::EndpointId;
 use crate::reporting::notice::{Channel, Notice, NoticeKind};
 use crate::store::ephemeral::EphemeralKey;
+use crate::store::notice_addresses::NoticeAddress;
 use crate::store::{EphemeralStore, Result};
 
 /// How long a result is kept.
@@ -20,7 +21,7 @@ pub enum NoticeStatus {
     Sent,
     /// It could not be sent. It may be sent again.
     Failed,
-    /// The workspace has no recipients on this channel.
+    /// The workspace has no recipients on this channel, or the notifier lacks the channel.
     NoRecipients,
 }
 
@@ -36,14 +37,15 @@ impl NoticeStatus {
     }
 }
 
-/// Records the result for a notice to the owner that an endpoint was disabled. Has no effect for other notices.
+/// Records the result for a notice to the owner that an endpoint was disabled, or for a link that confirms an address. Has no
+/// effect for other notices.
 pub async fn record<S: EphemeralStore + ?Sized>(
     store: &S,
     notice: &Notice,
     channel: Channel,
     status: NoticeStatus,
 ) -> Result<()> {
-    if notice.kind != NoticeKind::Disabled || channel == Channel::Amqp {
+    if !matches!(notice.kind, NoticeKind::Disabled | NoticeKind::Confirmation) || channel == Channel::Amqp {
         return Ok(());
     }
     store.put(&key(&notice.id, channel), status.as_str(), KEPT_FOR).await
@@ -57,7 +59,16 @@ pub async fn find<S: EphemeralStore + ?Sized>(
     enable_epoch: u64,
     channel: Channel,
 ) -> Result<Option<NoticeStatus>> {
-    let text = store.get(&key(&format!("disabled-{endpoint}-{enable_epoch}"), channel)).await?;
+    read(store, &format!("disabled-{endpoint}-{enable_epoch}"), channel).await
+}
+
+/// Returns the result for the last e-mail with the link of an address. `None` if it was not tried yet.
+pub async fn of_link<S: EphemeralStore + ?Sized>(store: &S, address: &NoticeAddress) -> Result<Option<NoticeStatus>> {
+    read(store, &address.notice_id(), Channel::Mail).await
+}
+
+async fn read<S: EphemeralStore + ?Sized>(store: &S, notice: &str, channel: Channel) -> Result<Option<NoticeStatus>> {
+    let text = store.get(&key(notice, channel)).await?;
     Ok(NoticeStatus::ALL.into_iter().find(|status| Some(status.as_str()) == text.as_deref()))
 }
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use crate::ids::{EndpointId, WorkspaceId};
 use crate::parsing::search_text::SearchText;
+use crate::store::notice_addresses::{NoticeAddress, mail_recipients};
 use crate::store::records::{Config, Workspace};
 
 /// The number of workspaces and endpoints after which a step ends by default.
@@ -58,11 +59,13 @@ impl Search {
         &self,
         workspace: &WorkspaceId,
         record: Option<&Workspace>,
+        added: &[NoticeAddress],
         mut configs: Vec<(EndpointId, Arc<Config>)>,
         found: &mut Found,
     ) -> ControlFlow<()> {
         let text = &self.text;
-        let mut texts = record.into_iter().flat_map(|record| record.notify.iter().chain([&record.name]));
+        let recipients = mail_recipients(record.map_or(&[], |record| &record.notify), added);
+        let mut texts = recipients.iter().chain(record.map(|record| &record.name));
         if text.is_in(workspace.as_str()) || texts.any(|stored| text.is_in(stored)) {
             found.workspaces.push(workspace.clone());
         }

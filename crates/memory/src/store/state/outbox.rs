@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::reporting::notice::{Channel, DropReason, Notice, NoticeKind};
+use recadero_core::store::notice_addresses::NoticeAddress;
 use recadero_core::store::notice_urls::NoticeUrls;
 use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
 
@@ -16,6 +17,8 @@ pub struct Outbox {
     pub state_notices: BTreeMap<EndpointId, VecDeque<String>>,
     /// The URLs of the partition's workspaces that get notices.
     pub urls: BTreeMap<WorkspaceId, NoticeUrls>,
+    /// The addresses that the partition's workspaces have added.
+    pub addresses: BTreeMap<WorkspaceId, Vec<NoticeAddress>>,
     /// The number of the last notice that was recorded.
     last_number: u64,
     /// The number of notices about drops and warnings that were suppressed.
@@ -36,8 +39,8 @@ impl Outbox {
     pub fn record(&mut self, notice: &Notice, due_ms: u64) {
         let has_url = |channel| self.urls.get(&notice.workspace).is_some_and(|urls| urls.contains_key(&channel));
         let is_wanted = |channel| match channel {
-            Channel::Amqp => true,
-            Channel::Mail => notice.is_for_owner(),
+            Channel::Amqp => NoticeKind::OUTCOMES.contains(&notice.kind),
+            Channel::Mail => notice.is_for_owner() || notice.kind == NoticeKind::Confirmation,
             Channel::Slack | Channel::Teams | Channel::Webhook => notice.is_for_owner() && has_url(channel),
         };
         let (channels, unwanted): (Vec<_>, Vec<_>) = Channel::ALL.into_iter().partition(|channel| is_wanted(*channel));
@@ -93,6 +96,12 @@ impl Outbox {
             let id = id_with(*last);
             self.record(&Notice { id, event: None, count: Some(1), ..notice }, (minute + 1) * DROP_NOTICE_PERIOD_MS);
         }
+    }
+
+    /// Deletes the URLs and addresses of a workspace.
+    pub fn delete_recipients(&mut self, workspace: &WorkspaceId) {
+        self.urls.remove(workspace);
+        self.addresses.remove(workspace);
     }
 
     fn is_full(&self) -> bool {
