@@ -204,6 +204,7 @@ fn event(id: String, workspace: &WorkspaceId, routing_version: u64, lane: &LaneI
         routing_version,
         lanes: vec![lane.clone()],
         part: Part::WHOLE,
+        is_excluded_by_plan: false,
     }
 }
 

@@ -170,7 +170,8 @@ fn operations() -> Value {
         "receiveEvent": operation(
             "receive", "events",
             "Receives an event, and acknowledges it once it is stored in every lane that it belongs to. If the same id \
-             arrives again within `RECADERO_DEDUPE_WINDOW`, the event is not delivered again.",
+             arrives again within `RECADERO_DEDUPE_WINDOW`, the event is not delivered again. If its type or \
+             body differs, it is rejected.",
             &mandatory,
         ),
         "sendOutcome": operation(
@@ -302,7 +303,7 @@ fn meaning(reason: RejectReason) -> &'static str {
         RejectReason::UnknownEventType => "this installation does not accept the type",
         RejectReason::MissingEventType => "a source's message has no text where its type should be",
         RejectReason::MissingPayload => "a source's message has nothing where its payload should be",
-        RejectReason::IdConflict => "the id is known with other content, and `RECADERO_ID_CONFLICTS` is `reject`",
+        RejectReason::IdConflict => "the id is known with other content; publish the event with a new id",
         RejectReason::StoreError => "Redis keeps refusing this event while it accepts others",
     }
 }

@@ -268,8 +268,8 @@ config:
   # Maximum size of the waiting and dropped events per endpoint.
   # @schema {$ref: "#/definitions/size"}
   backlog-max-bytes: 64MiB
-  # Let a backlog grow to fifty times these two limits while Redis has free memory. Empty: true if both limits have
-  # their defaults.
+  # Let a backlog grow to fifty times these two limits while Redis has free memory. Empty: true unless a limit is
+  # below its default.
   # @schema {enum: ["", "true", "false", true, false]}
   backlog-borrow: ""
   # Memory limit of each Redis primary whose maxmemory is unset or hidden, such as 4GiB.
@@ -317,9 +317,9 @@ config:
   # How long event ids are remembered to detect duplicates.
   # @schema {$ref: "#/definitions/duration"}
   dedupe-window: 1h
-  # What becomes of an event whose id is known with other content: discard it, or reject it, which keeps it.
+  # What becomes of an event whose id is known with other content: reject it, which keeps it, or discard it.
   # @schema {enum: ["", discard, reject]}
-  id-conflicts: discard
+  id-conflicts: reject
   # Allow endpoint URLs that begin with http://.
   allow-http: false
   # CIDRs of private networks that endpoints can use. The NetworkPolicy allows them, too.

@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 use url::Url;
 
 use self::check::Checked;
-use self::file::{Fault, File};
+use self::file::{Fault, File, Workspace};
 use self::plan::PlannedStep;
 use super::client::{Api, Client, endpoint_path};
 use crate::input;
@@ -77,13 +77,15 @@ const FORMAT: &str = concat!(
 
 /// Make workspaces and endpoints match a YAML file
 ///
-/// Workspaces that are not in the file do not change. If a workspace in the file has a list of `endpoints`, its other
-/// endpoints are deleted; without the list, its endpoints do not change. Endpoints are matched by `external_id`, then by
-/// id, then by URL. The whole file is checked before anything changes. The secrets of new endpoints are printed, unless
+/// Workspaces that are not in the file do not change. A workspace keeps the settings that the file does not name, and `null`
+/// resets one. If it has a list of `endpoints`, its other endpoints are listed, and deleted only with `--prune`. Endpoints
+/// are matched by `external_id`, then by id, then by URL.
+///
+/// The whole file is checked before anything changes. The secrets of new endpoints are printed, unless
 /// they are in the file. While the service waits for lost data, new endpoints get the ids that the file has.
 ///
-/// A URL never matches an endpoint that has another external id. If the file omits an `external_id`, a `secret` or a
-/// `plan`, the current one stays. A `status` applies only to a new endpoint. A pattern can be a string that contains
+/// A URL never matches an endpoint that has another external id. A setting that an endpoint's entry omits is reset, but its
+/// `external_id` and its `secret` stay. A `status` applies only to a new endpoint. A pattern can be a string that contains
 /// JSON, which `export` uses for very long numbers.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = FORMAT)]
@@ -102,6 +104,12 @@ struct Run {
     /// Show the changes without making them
     #[arg(long)]
     dry_run: bool,
+    /// Delete the endpoints that a workspace's list of `endpoints` lacks, with their waiting events
+    ///
+    /// These include the endpoints that customers have added themselves. Without this flag they stay, and are listed; with
+    /// `--json`, on stderr.
+    #[arg(long)]
+    prune: bool,
     /// Print one line of JSON for each change, and nothing else
     ///
     /// Each line has `action`, `workspace` and `dry_run`. The action decides the other fields.
@@ -168,7 +176,8 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         Command::Apply(options) => super::block_on(async { apply(&options.api.client()?, &options.run).await }),
         Command::AllowRecovery(options) => super::block_on(allow_recovery::run(options)),
         Command::Export(options) => super::block_on(async {
-            let workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
+            let mut workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
+            workspaces.iter_mut().for_each(Workspace::leave_out_unset_limits);
             print!("{}", input::yaml::write(&File { workspaces })?);
             Ok(())
         }),
@@ -178,7 +187,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 /// Applies a file to an API in this process.
 pub async fn apply_endpoints(file: &Path, api: Url, token: &str) -> anyhow::Result<()> {
     let client = Client::direct(api, ApiToken::parse(token)?)?;
-    apply(&client, &Run { file: file.to_owned(), dry_run: false, json: false }).await
+    apply(&client, &Run { file: file.to_owned(), dry_run: false, prune: false, json: false }).await
 }
 
 async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
@@ -196,8 +205,11 @@ async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
             "warning: {name}: line {line}: the value ends before #, which begins a comment; put it in single quotes"
         );
     }
-    let Checked { steps, faults } = check::check(client, &file).await?;
+    let Checked { mut steps, faults } = check::check(client, &file).await?;
     refuse_faults(&name, &document, faults)?;
+    if !options.prune {
+        list_instead_of_deleting(&mut steps, options.json);
+    }
     for step in &steps {
         let created = match options.dry_run {
             true => None,
@@ -219,6 +231,20 @@ async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Removes the deletions from the steps, and prints their endpoints.
+fn list_instead_of_deleting(steps: &mut Vec<PlannedStep>, json: bool) {
+    steps.retain(|step| {
+        let PlannedStep::Delete { workspace, id, url } = step else { return true };
+        let line = format!("? {workspace}/{id} {url} is not in the file, and stays; --prune deletes it");
+        if json {
+            eprintln!("{line}");
+        } else {
+            println!("{line}");
+        }
+        false
+    });
+}
+
 /// Fails if there are faults, and names their places.
 fn refuse_faults(name: &str, document: &Document, faults: Vec<Fault>) -> anyhow::Result<()> {
     let count = faults.len();
@@ -233,8 +259,10 @@ fn refuse_faults(name: &str, document: &Document, faults: Vec<Fault>) -> anyhow:
 /// Makes a change. Returns the endpoint if it is new.
 async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Option<Value>> {
     match step {
-        PlannedStep::Set { workspace, body, .. } => {
-            client.request(Method::PUT, &format!("/v1/workspaces/{workspace}"), Some(body)).await?;
+        PlannedStep::Set { workspace, body, is_new, .. } => {
+            // A workspace that somebody has deleted since the check must not return with only some of its settings.
+            let method = if *is_new { Method::PUT } else { Method::PATCH };
+            client.request(method, &format!("/v1/workspaces/{workspace}"), Some(body)).await?;
         }
         PlannedStep::Delete { workspace, id, .. } => {
             client.request(Method::DELETE, &format!("/v1/workspaces/{workspace}/endpoints/{id}"), None).await?;

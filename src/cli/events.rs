@@ -337,7 +337,7 @@ async fn resend(target: &Target) -> anyhow::Result<()> {
     let client = target.api.client()?;
     let endpoints = target.endpoints(&client, |_| true).await?;
     if endpoints.is_empty() {
-        bail!("this event was routed to no endpoint; `recadero endpoints replay --archive --missed` sends such events");
+        bail!("this event was routed to no endpoint; `recadero endpoints replay --missed` sends such events");
     }
     post_to_each(target, &client, &endpoints, "resend", "resent").await
 }

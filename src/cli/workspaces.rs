@@ -1,7 +1,6 @@
 //! `recadero workspaces`: the plan and the addresses of a workspace, and a link to its console.
 //!
-//! `set` sends a `PATCH`, because a `PUT` resets the settings that it leaves out. Only a new workspace needs a `PUT`, and
-//! that has the condition that nobody else has created it first.
+//! `set` sends a `PATCH` first, so that it can say when it has created a workspace, whose id may be mistyped.
 //!
 //! Rejected: flags that add or remove one address. The API replaces the list, so one of two such changes could be lost.
 

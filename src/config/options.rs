@@ -484,16 +484,17 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_MAX_EVENT_BYTES", value_name = "SIZE")]
     #[arg(default_value = "262144", value_parser = size(1..=16 << 20))]
     pub max_event_bytes: u64,
-    /// What becomes of an event whose id is known with other content: discard it, or reject it, which keeps it
+    /// What becomes of an event whose id is known with other content: reject it, which keeps it, or discard it
     ///
-    /// Recadero compares a short digest of the type and the delivered body. A discarded event is counted, and logged at
-    /// most once a minute per type. Over HTTP, the response is 202 with either rule.
-    #[arg(long, env = "RECADERO_ID_CONFLICTS", value_name = "RULE", default_value = "discard")]
+    /// Recadero compares a short digest of the type and the delivered body. Choose `discard` only if your publishers
+    /// repeat events with other bytes, such as a new timestamp. A discarded event is counted, and logged at most once a
+    /// minute per type. Over HTTP, the response is 202 with either rule.
+    #[arg(long, env = "RECADERO_ID_CONFLICTS", value_name = "RULE", default_value = "reject")]
     #[arg(value_parser = choice(&[("discard", IdConflicts::Discard), ("reject", IdConflicts::Reject)]))]
     pub id_conflicts: IdConflicts,
     /// The minimum time for which an event id is remembered to detect duplicates
     ///
-    /// An id is remembered at most a quarter longer. Each repeat restarts the time.
+    /// An id is remembered at most a quarter longer. Each repeat with the same content restarts the time.
     #[arg(long, env = "RECADERO_DEDUPE_WINDOW", value_name = "DURATION")]
     #[arg(default_value = "1h", value_parser = duration(MS..=7 * DAY))]
     pub dedupe_window: Duration,
@@ -561,7 +562,7 @@ pub struct Limits {
     #[arg(default_value = "64MiB", value_parser = size(1..=1 << 40))]
     pub backlog_max_bytes: u64,
     /// Let a backlog grow to fifty times its limits on events and bytes while Redis has free memory; off by
-    /// default if you have changed either limit
+    /// default if you have set either limit below its default
     ///
     /// It needs the command INFO, storage format 7, and either maxmemory or RECADERO_REDIS_MAX_MEMORY. The age limit
     /// and RECADERO_DROPPED_MAX_EVENTS stay the same. Restoring dropped events can borrow, but a replay cannot.

@@ -28,17 +28,16 @@ pub const GENERAL_DEFAULTS: [(&str, &str); 10] = [
 /// The default of the option with this flag, if it depends on the preset or on other options. `own` has the options
 /// without such defaults.
 pub fn default_of(preset: Option<&str>, flag: &str, own: &ArgMatches) -> Option<String> {
-    // An operator who has chosen a limit does not expect fifty times as much.
-    if flag == "backlog-borrow" && has_own_backlog_limit(own) {
+    // An operator who has lowered a limit does not expect fifty times as much. One who has raised it does not expect less.
+    if flag == "backlog-borrow" && has_lowered_backlog_limit(own) {
         return Some("false".to_owned());
     }
     let part = GENERAL_DEFAULTS.iter().find(|(name, _)| preset == Some(GENERAL) && *name == flag);
     part.map(|(_, value)| (*value).to_owned())
 }
 
-/// This compares values, because the chart sets both options even if they have their defaults.
-fn has_own_backlog_limit(own: &ArgMatches) -> bool {
-    let differs = |id: &str, default: u64| matches!(own.try_get_one::<u64>(id), Ok(Some(value)) if *value != default);
+fn has_lowered_backlog_limit(own: &ArgMatches) -> bool {
+    let is_lower = |id: &str, default: u64| matches!(own.try_get_one::<u64>(id), Ok(Some(value)) if *value < default);
     let defaults = Limits::default();
-    differs("backlog_max_events", defaults.backlog_events) || differs("backlog_max_bytes", defaults.backlog_bytes)
+    is_lower("backlog_max_events", defaults.backlog_events) || is_lower("backlog_max_bytes", defaults.backlog_bytes)
 }

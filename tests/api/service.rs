@@ -347,6 +347,7 @@ impl Service {
             routing_version: version,
             lanes,
             part: Part::WHOLE,
+            is_excluded_by_plan: false,
         };
         let appended = self.store.open_appender().await.unwrap().append(&[item], ReservedPermits::NONE).await.unwrap();
         assert_eq!(appended.outcomes.len(), 1);

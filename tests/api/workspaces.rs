@@ -14,6 +14,7 @@ use crate::service::{Service, StoreKind};
 promises! {
     a_workspace_can_be_created_changed_and_deleted,
     a_put_with_if_none_match_creates_a_workspace_and_replaces_none,
+    a_put_keeps_the_fields_that_it_does_not_name_and_null_resets_one,
     a_patch_changes_only_the_fields_that_are_sent_and_null_resets_one,
     concurrent_patches_of_different_fields_all_take_effect,
     a_deletion_answers_204_if_the_client_prefers_a_minimal_response,
@@ -39,7 +40,10 @@ async fn a_workspace_can_be_created_changed_and_deleted(kind: StoreKind) {
     let invalid = service.put("/v1/workspaces/w.1", r#"{"plan":"free","log_days":0}"#).await.problem();
     assert!(invalid.starts_with("422 invalid_body log_days: must be from 1 to 3650"), "{invalid}");
     let changed = service.put("/v1/workspaces/w.1", r#"{"plan":"enterprise"}"#).await.body;
-    assert_eq!((&changed["entitled"], &changed["name"], &changed["locale"]), (&json!(true), &json!(""), &json!("en")));
+    assert_eq!(
+        (&changed["entitled"], &changed["name"], &changed["locale"]),
+        (&json!(true), &json!("Acmé"), &json!("es"))
+    );
     let deleted = service.delete("/v1/workspaces/w.1").await;
     let now = "2026-01-01T00:00:00.000Z";
     let receipt = json!({"started_at": now, "ended_at": now, "endpoints": 0, "waiting_events": 0});
@@ -63,6 +67,25 @@ fn all_settings() -> Value {
         "plan": "enterprise", "name": "Acmé", "notify": ["a@b.example"], "locale": "es", "keep_payloads": false,
         "log_days": 3, "rate": {"events": 5, "per_seconds": 2, "burst": 3},
     })
+}
+
+async fn a_put_keeps_the_fields_that_it_does_not_name_and_null_resets_one(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = "/v1/workspaces/w";
+    assert_eq!(service.put(path, r#"{"name":"New"}"#).await.status, 422, "a new workspace needs a plan");
+    let defaults = service.put(path, r#"{"plan":"advanced"}"#).await.body;
+    let mut expected = service.put(path, &all_settings().to_string()).await.body;
+    expected["plan"] = json!("advanced");
+    assert_eq!(service.put(path, r#"{"plan":"advanced"}"#).await.body, expected);
+    assert_eq!(service.put(path, "{}").await.body, expected);
+    assert_eq!(service.put(path, r#"{"plan":null}"#).await.status, 422);
+    expected["rate"] = json!({"events": 9, "per_seconds": 1, "burst": 1});
+    assert_eq!(service.put(path, r#"{"rate":{"events":9}}"#).await.body, expected);
+    for field in ["name", "notify", "locale", "keep_payloads", "log_days", "rate"] {
+        expected[field] = defaults[field].clone();
+        service.put(path, &json!({field: null}).to_string()).await;
+        assert_eq!(service.get(path).await.body, expected, "{field}");
+    }
 }
 
 async fn a_patch_changes_only_the_fields_that_are_sent_and_null_resets_one(kind: StoreKind) {
@@ -93,6 +116,7 @@ async fn concurrent_patches_of_different_fields_all_take_effect(kind: StoreKind)
     let path = "/v1/workspaces/w";
     let settings = all_settings();
     let expected = service.put(path, &settings.to_string()).await.body;
+    service.delete(path).await;
     service.put(path, r#"{"plan":"advanced"}"#).await;
     let bodies: Vec<_> =
         settings.as_object().unwrap().iter().map(|(field, value)| json!({field: value}).to_string()).collect();

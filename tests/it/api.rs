@@ -3,6 +3,7 @@
 //! `tests/api/main.rs` tests each route of the API on both stores.
 
 mod asyncapi;
+mod defaults;
 mod document;
 mod file;
 mod limits;

@@ -56,8 +56,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::DuplicatesStored,
         file: "crates/memory/src/store/append.rs",
-        correct: "workspace.seen_ids.contains(&event.id)",
-        wrong: "false",
+        correct: "workspace.seen_ids.content_of(&event.id)",
+        wrong: "None::<[u8; 4]>",
     },
     Patch {
         bug: Bug::PartStoredTwice,
@@ -74,7 +74,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::StoresForPaused,
         file: "crates/core/src/routing/route.rs",
-        correct: "match «plans.includes_webhooks(self.routing.plan.as_deref())»",
+        correct: "match «self.is_entitled(plans)»",
         wrong: "true",
     },
     Patch {
@@ -784,8 +784,14 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::ConflictUnnoticed,
-        file: "crates/memory/src/store/state/seen_ids.rs",
-        correct: "first != content",
+        file: "crates/memory/src/store/append.rs",
+        correct: "known == content",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::ExcludedIdRemembered,
+        file: "crates/memory/src/store/append.rs",
+        correct: "is_unmatched && event.is_excluded_by_plan",
         wrong: "false",
     },
     Patch {

@@ -70,6 +70,7 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             (20_010, publish(1)),
             (24_000, Action::StoreOutage { for_ms: 20_000 }),
         ],
+        Bug::ExcludedIdRemembered => return Some(crate::regressions::published_again_with_the_plan()),
         Bug::WarnsOfDelayEarly | Bug::WarnsOfDelayAgain => return Some(crate::regressions::long_delay()),
         Bug::SlowsAtLowestPace => return Some(crate::regressions::enabled_too_early()),
         Bug::PacesAtFirst429 | Bug::FindsNoPace | Bug::AnyFailureHalvesPace => {
@@ -231,6 +232,7 @@ bugs! {
     deleted_channel_retried DeletedChannelRetried 550_000_001,
     channel_rate_ignored ChannelRateIgnored 550_000_000,
     conflict_unnoticed ConflictUnnoticed 9,
+    excluded_id_remembered ExcludedIdRemembered 0,
     wildcard_conditions_ignored WildcardConditionsIgnored 31,
     trims_unstored TrimsUnstored 600_000_000,
     copy_not_recorded CopyNotRecorded 600_000_006,

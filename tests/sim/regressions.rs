@@ -51,6 +51,30 @@ fn seeds_that_once_failed_violate_no_invariant() {
     }
 }
 
+/// The plan keeps an event from its lane. After the correction, a later event is published, and then the first one again.
+pub fn published_again_with_the_plan() -> Scenario {
+    let publish = Action::Publish { workspace: 0, contacts: vec![None] };
+    let actions = vec![
+        (0, Action::ChangePlan { workspace: 0, entitled: false }),
+        (5_000, publish.clone()),
+        (10_000, Action::ChangePlan { workspace: 0, entitled: true }),
+        (15_000, publish),
+        (20_000, Action::PublishDuplicate { back: 1 }),
+    ];
+    Scenario { actions, ..empty_scenario() }
+}
+
+#[test]
+fn an_event_that_the_plan_has_kept_from_its_lane_arrives_when_it_is_published_again() {
+    let scenario = published_again_with_the_plan();
+    assert_no_violation(&scenario);
+    let received = crate::run(&scenario).0.into_iter().filter_map(|entry| match entry.event {
+        crate::trace::TraceEvent::RequestReceived { event, .. } => Some(event),
+        _ => None,
+    });
+    assert_eq!(received.collect::<Vec<_>>(), ["e1", "e0"]);
+}
+
 /// A deliverer without partitions polls without sending a request. It treated these polls as replies from the store,
 /// and so forgot the outage. It then claimed the lane before the outcome of the last attempt was recorded.
 #[test]

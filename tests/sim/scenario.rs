@@ -283,6 +283,16 @@ pub enum Action {
 }
 
 impl Scenario {
+    /// Whether a duplicate is followed by an event with the same id and other content. The id must then be known: no step of the
+    /// clock may end the window, and no plan may keep the first event from its lanes.
+    pub fn has_id_conflicts(&self) -> bool {
+        let ends_a_plan = |(_, action): &(u64, Action)| {
+            matches!(action, Action::ChangePlan { entitled: false, .. } | Action::DeleteWorkspace { .. })
+        };
+        let keeps_plans = !self.leave_without_plan && !self.actions.iter().any(ends_a_plan);
+        matches!(self.profile, Profile::Plain | Profile::Batches) && self.seed % 8 == 1 && keeps_plans
+    }
+
     pub fn new(profile: Profile, seed: u64) -> Self {
         Self::generate(profile, seed, true)
     }

@@ -14,7 +14,7 @@ use recadero::observe::telemetry::Telemetry;
 use recadero::store::memory::MemoryStore;
 use recadero_core::attempts::egress::Fault;
 use recadero_core::events::event_types::EventTypes;
-use recadero_core::settings::policy::{IdConflicts, Limits, OnExhausted, Policy, Quota, QuotaScope};
+use recadero_core::settings::policy::{Limits, OnExhausted, Policy, Quota, QuotaScope};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -79,7 +79,6 @@ pub fn policy(scenario: &Scenario) -> Policy {
         on_exhausted: if scenario.holds { OnExhausted::Hold } else { OnExhausted::Drop },
         memory_max: scenario.memory_max,
         backlog_borrow: scenario.profile == Profile::Borrowing,
-        id_conflicts: IdConflicts::Reject,
         archive: (scenario.profile == Profile::Archive).then(|| crate::archive::policy(scenario.seed)),
         ..Policy::default()
     };
@@ -97,7 +96,7 @@ pub struct Simulation {
     pub broker: SimBroker,
     pub receivers: Receivers,
     pub workload: Mutex<Workload>,
-    profile: Profile,
+    has_id_conflicts: bool,
     seed: u64,
     pub partitions: u16,
     roles: Vec<Role>,
@@ -127,7 +126,7 @@ impl Simulation {
             // Postponed attempts are a fault of the service, and would excuse a small workspace's waits all the time.
             receivers: Receivers::new(trace.clone(), policy.timeout, scenario.small_workspace.is_none()),
             workload: Mutex::default(),
-            profile: scenario.profile,
+            has_id_conflicts: scenario.has_id_conflicts(),
             seed: scenario.seed,
             environment,
             store_clock,
@@ -224,9 +223,7 @@ impl Simulation {
                 (0..*events).for_each(|number| self.publish(*workspace, Some((number % contacts) as u64), *bytes));
             }
             Action::PublishPoison { workspace, poison } => self.publish_poison(*workspace, *poison),
-            Action::PublishDuplicate { back } => {
-                self.publish_duplicate(*back, self.profile.has_id_conflicts(self.seed))
-            }
+            Action::PublishDuplicate { back } => self.publish_duplicate(*back, self.has_id_conflicts),
             Action::SetBehaviour { endpoint, behaviour } => self.set_behaviour(*endpoint, *behaviour),
             Action::CreateEndpoint { workspace, lanes, unverified } => {
                 self.create_endpoint(*workspace, *lanes, *unverified).await;

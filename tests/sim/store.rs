@@ -243,9 +243,16 @@ impl SimStore {
         // A full store has done nothing.
         if let Ok(appended) = &reply {
             for (Append { workspace, id, lanes, .. }, outcome) in events.iter().zip(&appended.outcomes) {
-                if *outcome == AppendOutcome::Unmatched {
-                    self.trace
-                        .record(TraceEvent::EventUnmatched { workspace: workspace.to_string(), event: id.to_string() });
+                let event = id.to_string();
+                match outcome {
+                    AppendOutcome::Unmatched => {
+                        self.trace.record(TraceEvent::EventUnmatched { workspace: workspace.to_string(), event });
+                    }
+                    AppendOutcome::Stored | AppendOutcome::Partial => {
+                        self.trace.record(TraceEvent::EventStored { event })
+                    }
+                    AppendOutcome::Duplicate => self.trace.record(TraceEvent::EventRepeated { event }),
+                    AppendOutcome::Outdated => {}
                 }
                 for LaneId { endpoint, index, .. } in lanes {
                     let (endpoint, event) = (endpoint.to_string(), id.to_string());

@@ -117,6 +117,14 @@ pub enum TraceEvent {
     Synced {
         events: Vec<String>,
     },
+    /// The store put a new event into its lanes, or into some of them.
+    EventStored {
+        event: String,
+    },
+    /// The store ignored an event, because it knew its id.
+    EventRepeated {
+        event: String,
+    },
     /// A consumer acknowledged a message.
     MessageAcked {
         event: String,

@@ -65,17 +65,16 @@ pub struct Enable {
     #[schema(nullable = false, max_length = 128, pattern = "^(?:[!-~]{3,128}|[!-~]?[!-,/-~-]|[!-,/-~-][.])$")]
     #[serde(default, deserialize_with = "null_as_empty")]
     after: Option<String>,
-    /// What to do with the events that are waiting. Defaults to `deliver`.
+    /// What to do with the events that are waiting. Defaults to `all`, or to `deliver` with `after`.
     backlog: Option<Backlog>,
 }
 
 /// What to do with the events that are waiting: `deliver` delivers them in order, `all` also restores the events that were
 /// dropped since the last delivery, and `discard` drops them.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Deserialize, ToSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize, ToSchema)]
 #[schema(as = WhatWaited)]
 #[serde(rename_all = "lowercase")]
 pub enum Backlog {
-    #[default]
     Deliver,
     Discard,
     All,
@@ -193,10 +192,12 @@ pub async fn delete(
 
 /// Enable an endpoint
 ///
-/// Resets the endpoint's failed attempts in the error quota. Events that are waiting are delivered in order, or dropped
-/// if `backlog` is `discard`. With `all`, the events that were dropped since the last delivery of their lane are put back
-/// at their places first, as far as the limits of the backlog allow, and the response has `restored`, `left` and `gone`. If
-/// such a request fails, the endpoint stays disabled and nothing is lost: repeat it.
+/// Resets the endpoint's failed attempts in the error quota. By default, `backlog` is `all`: the events that were dropped
+/// since the last delivery of their lane are put back at their places, as far as the limits of the backlog allow. Then all
+/// waiting events are delivered in order. The response has `restored`, `left` and `gone`. If the request fails, the endpoint
+/// stays disabled and nothing is lost: repeat it.
+///
+/// With `deliver`, the dropped events stay in the dropped list. With `discard`, the waiting ones are dropped too.
 ///
 /// If the endpoint is disabled with the reason `unverified`, its receiver gets the event
 /// `endpoint.verification` first, and must return its `challenge`.
@@ -208,7 +209,8 @@ pub async fn delete(
 ///
 /// With `discard`, a very long backlog can outlast the request, which then returns 202. The discard cannot be
 /// cancelled, continues across restarts, and keeps the events that arrive meanwhile. When it ends, the endpoint is
-/// enabled, unless you have disabled it again. Until then, `deliver` only waits for it, and `all` gets 409.
+/// enabled, unless you have disabled it again. Until then, `all` gets 409, and a request with `deliver` or without
+/// `backlog` only waits for it.
 ///
 /// With `after`, the named event and all earlier ones leave the lanes, the dropped list and the sequence, without a
 /// notice. The later events keep their numbers. If a resent copy of the named event waits, the id means the original,
@@ -237,15 +239,19 @@ pub async fn enable(
     at: EndpointPath,
     Body(enable): Body<Enable>,
 ) -> Result<(StatusCode, Tagged<EndpointView>), Problem> {
-    let backlog = enable.backlog.unwrap_or_default();
     if let Some(after) = enable.after {
-        let removed =
-            service.enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, backlog)?).await?;
+        let removed = service
+            .enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, enable.backlog)?)
+            .await?;
         let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
         let mut view = EndpointView::tagged(endpoint, &service);
         view.body.add_handover(removed);
         return Ok((StatusCode::OK, view));
     }
+    let backlog = match enable.backlog {
+        Some(backlog) => backlog,
+        None => service.default_backlog(&at.workspace, &at.endpoint).await?,
+    };
     let enabled = service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
     let mut view = EndpointView::tagged(endpoint, &service);
@@ -265,8 +271,8 @@ fn null_as_empty<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Op
 }
 
 /// Checks the field `after`.
-fn last_delivered(after: &str, backlog: Backlog) -> Result<EventId, Problem> {
-    if backlog != Backlog::Deliver {
+fn last_delivered(after: &str, backlog: Option<Backlog>) -> Result<EventId, Problem> {
+    if matches!(backlog, Some(Backlog::All | Backlog::Discard)) {
         return Err(Problem::with_field(
             Code::InvalidBody,
             "after",

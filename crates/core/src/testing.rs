@@ -233,6 +233,8 @@ pub enum Bug {
     LeaseNotRenewed,
     /// An event whose id is known with other content is taken for a duplicate.
     ConflictUnnoticed,
+    /// An event that the plan has kept from all lanes is taken for a repeat when it is published again.
+    ExcludedIdRemembered,
     /// Conditions for `*` and for wildcards apply to no event.
     WildcardConditionsIgnored,
     /// A journal is trimmed although its file may not have been stored.

@@ -1,6 +1,6 @@
 //! What a replay would send, and from which source.
 //!
-//! A program names the source, and is told if the archive reaches further back. A person only says which events to send again.
+//! A request usually only says which events to send again. One that names the source is told if the other one reaches further back.
 //! A running replay reads one source at a time, so its plan cannot take the union of both, and does not go through the merge.
 //! Each source makes its own plan, and [`choice`] has the rules that choose between them.
 //!
@@ -46,6 +46,14 @@ impl ReplayPlan {
     /// Whether the period is too long to count. `events` can then be 0 although some match.
     pub fn is_estimate(&self) -> bool {
         self.filter.archived_part().is_some() && self.missing.has(Cause::NotSearched(Limit::Count))
+    }
+
+    /// The events from before the archive that the storage format keeps out of this plan.
+    pub fn left_out(&self) -> Option<FurtherBack> {
+        self.missing.limits().into_iter().find_map(|limit| match limit {
+            Limit::Format { events, until_ms } => Some(FurtherBack { since_ms: until_ms, events: None, older: events }),
+            _ => None,
+        })
     }
 }
 

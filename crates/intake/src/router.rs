@@ -166,7 +166,7 @@ impl Router {
             broker_backoff,
             crashes: Crashes::default(),
             intake_health,
-            id_conflicts: IdConflicts::Discard,
+            id_conflicts: IdConflicts::Reject,
             keeps_unrouted: false,
             priority: None,
         }

@@ -28,7 +28,7 @@
 {{- define "recadero.config" -}}
 {{- $data := dict -}}
 {{- /* Reused values of the second release lack these options. With their defaults left out, the result is the same. */ -}}
-{{- $laterDefaults := dict "on-exhausted" "drop" "unknown-event-types" "reject" "endpoint-success" "true" "id-conflicts" "discard"
+{{- $laterDefaults := dict "on-exhausted" "drop" "unknown-event-types" "reject" "endpoint-success" "true" "id-conflicts" "reject"
   "archive-retention" "30d" "archive-interval" "60s" "archive-buffer-bytes" "256MiB" "egress-controls" "true"
   "archive-events" "routed" -}}
 {{- $ruleDefaults := dict "success" "200" "quota-scope" "workspace" "entitled-plans" "advanced,enterprise" -}}

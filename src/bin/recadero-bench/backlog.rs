@@ -69,5 +69,6 @@ pub fn append_of(plan: Plan, number: u64, lane: &LaneId, event_type: &EventType,
         routing_version,
         lanes: vec![lane.clone()],
         part: Part::WHOLE,
+        is_excluded_by_plan: false,
     }
 }

@@ -1,5 +1,5 @@
 workspaces:                       # workspaces that are not listed do not change
-  - id: acme                      # required
+  - id: acme                      # required; settings that are left out stay, and null resets one
     plan: advanced                # a new workspace needs one, unless all plans include webhooks
     name: Acme                    # for display
     notify: [ops@acme.example]    # who gets e-mails when an endpoint is disabled
@@ -7,7 +7,7 @@ workspaces:                       # workspaces that are not listed do not change
     rate: {events: 100}           # for endpoints without a rate of their own; default: no limit
     keep_payloads: false          # delete payloads once they are delivered; default: true
     log_days: 3                   # delete older logs; default: the operator's limit
-    endpoints:                    # other endpoints are deleted; without this list, none changes
+    endpoints:                    # --prune deletes other endpoints; without this list, none changes
       - url: https://hooks.acme.example/in      # required
         events: [message.sent, contact.created] # required; ['*'] means all types
         id: ep_7Jd0cVbA2kQ                      # finds the endpoint if its URL changes

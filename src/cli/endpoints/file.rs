@@ -61,7 +61,7 @@ impl File {
         let (mut faults, mut ids) = (Vec::new(), BTreeSet::new());
         for (index, workspace) in self.workspaces.iter_mut().enumerate() {
             workspace.id = clean(&workspace.id).into_owned();
-            remove_line_end(&mut workspace.name);
+            workspace.name.iter_mut().for_each(remove_line_end);
             for endpoint in workspace.endpoints.iter_mut().flatten() {
                 endpoint.id = endpoint.id.as_deref().map(|id| clean(id).into_owned());
                 remove_line_end(&mut endpoint.description);
@@ -95,38 +95,55 @@ fn remove_line_end(text: &mut String) {
     text.truncate(text.trim_end_matches('\n').len());
 }
 
-/// The desired state of a workspace.
+/// The desired state of a workspace. A setting that is `None` is not named, and keeps its value. Null is read as its default.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[expect(clippy::option_option, reason = "a missing setting differs from null")]
 pub struct Workspace {
     /// The platform's id of the workspace.
     pub id: String,
-    /// Without it, the current one stays. A new workspace needs one unless all plans include webhooks.
+    /// It has no default, so null keeps it too. A new workspace needs one unless all plans include webhooks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<String>,
     /// The display name.
-    #[serde(default, deserialize_with = "or_default")]
-    pub name: String,
+    #[serde(default, deserialize_with = "named", skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// The e-mail addresses that receive notices.
-    #[serde(default, deserialize_with = "or_default")]
-    pub notify: Vec<String>,
+    #[serde(default, deserialize_with = "named", skip_serializing_if = "Option::is_none")]
+    pub notify: Option<Vec<String>>,
     /// The language of notices.
-    #[serde(default = "english")]
-    pub locale: String,
+    #[serde(default, deserialize_with = "named_or_english", skip_serializing_if = "Option::is_none")]
+    pub locale: Option<String>,
     /// The rate for endpoints that have none of their own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rate: Option<Rate>,
+    #[serde(default, deserialize_with = "named", skip_serializing_if = "Option::is_none")]
+    pub rate: Option<Option<Rate>>,
     /// Whether payloads of delivered events are kept.
-    #[serde(default = "yes", skip_serializing_if = "is_true")]
-    pub keep_payloads: bool,
+    #[serde(default, deserialize_with = "named_or_true", skip_serializing_if = "Option::is_none")]
+    pub keep_payloads: Option<bool>,
     /// The maximum age of the logs in days.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub log_days: Option<u16>,
-    /// All endpoints: others are deleted. Without this field, the endpoints do not change.
+    #[serde(default, deserialize_with = "named", skip_serializing_if = "Option::is_none")]
+    pub log_days: Option<Option<u16>>,
+    /// All endpoints: others are listed, or pruned. Without this field, the endpoints do not change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoints: Option<Vec<Endpoint>>,
 }
 
 impl Workspace {
+    /// The settings that are named, as JSON.
+    pub fn settings(&self) -> Value {
+        let mut fields = json!(self);
+        if let Value::Object(fields) = &mut fields {
+            fields.retain(|name, _| name != "id" && name != "endpoints");
+        }
+        fields
+    }
+
+    /// Stops naming the limits that are not set, so that an export does not reset those that somebody sets later.
+    pub fn leave_out_unset_limits(&mut self) {
+        self.rate.take_if(|rate| rate.is_none());
+        self.keep_payloads.take_if(|are_kept| *are_kept);
+        self.log_days.take_if(|days| days.is_none());
+    }
+
     /// Trims the external ids as the API does, and finds those that are repeated.
     fn check_external_ids(&mut self) -> Vec<Fault> {
         let (mut faults, mut first) = (Vec::new(), BTreeMap::new());
@@ -185,7 +202,8 @@ macro_rules! endpoint {
             )*
 
             // The fields of an import.
-            #[serde(default, deserialize_with = "or_empty", skip_serializing_if = "Option::is_none")]
+            // `secret:` without a value is an empty one, which is refused. With a random one, the receiver would refuse every event.
+            #[serde(default, deserialize_with = "named", skip_serializing_if = "Option::is_none")]
             secret: Option<String>,
             #[serde(skip_serializing_if = "Option::is_none")]
             previous_secret: Option<String>,
@@ -367,9 +385,17 @@ fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserial
     Option::<T>::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
-/// Treats `secret:` without a value like an empty one, which is refused. With a random one, the receiver would refuse every event.
-fn or_empty<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+/// Reads a setting that the file names. Without a value, it has its default.
+fn named<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserializer: D) -> Result<Option<T>, D::Error> {
     or_default(deserializer).map(Some)
+}
+
+fn named_or_english<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    Option::deserialize(deserializer).map(|locale| locale.or_else(|| Some("en".to_owned())))
+}
+
+fn named_or_true<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<bool>, D::Error> {
+    Option::deserialize(deserializer).map(|value| value.or(Some(true)))
 }
 
 /// A pattern in the form that it has in a response, so that they can be compared. It is a string that contains JSON if a
@@ -449,19 +475,6 @@ fn with_values<E: de::Error>(texts: BTreeMap<String, Option<String>>) -> Result<
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
-}
-
-fn yes() -> bool {
-    true
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-fn is_true(value: &bool) -> bool {
-    *value
-}
-
-fn english() -> String {
-    "en".to_owned()
 }
 
 fn one<T: From<u8>>() -> T {

@@ -18,7 +18,7 @@ const NOT_COMPARED: [&str; 6] = ["headers", "auth", "client_certificate", "id", 
 /// A change to make. Its `Display` output is a line for the user.
 #[derive(Clone, PartialEq, Debug)]
 pub enum PlannedStep {
-    /// Set the record of a workspace.
+    /// Create a workspace, or change the settings that the file names.
     Set {
         workspace: String,
         body: Value,
@@ -50,6 +50,7 @@ pub enum PlannedStep {
 impl fmt::Display for PlannedStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Set { workspace, changes, .. } if changes.is_empty() => write!(f, "+ {workspace}"),
             Self::Set { workspace, changes, is_new, .. } => {
                 write!(f, "{} {workspace}: {}", if *is_new { '+' } else { '~' }, changes.join("; "))
             }
@@ -139,26 +140,10 @@ fn match_endpoints(desired: &[Endpoint], stored: &[Endpoint]) -> Vec<Option<usiz
 type Key = fn(&Endpoint) -> Option<String>;
 
 fn set_workspace(desired: &Workspace, current: Option<&Workspace>) -> Option<PlannedStep> {
-    let body = |workspace: &Workspace| {
-        let Workspace { plan, name, notify, locale, rate, keep_payloads, log_days, .. } = workspace;
-        json!({
-            "plan": plan,
-            "name": name,
-            "notify": notify,
-            "locale": locale,
-            "rate": rate,
-            "keep_payloads": keep_payloads,
-            "log_days": log_days,
-        })
-    };
-    let (mut body, current) = (body(desired), current.map(body));
-    if let (None, Some(fields)) = (&desired.plan, body.as_object_mut()) {
-        fields.remove("plan");
-        fields.extend(current.iter().map(|current| ("plan".to_owned(), current["plan"].clone())));
-    }
-    let changes = differences(&body, current.as_ref());
+    let body = desired.settings();
+    let changes = differences(&body, current.map(Workspace::settings).as_ref());
     let is_new = current.is_none();
-    (!changes.is_empty()).then(|| PlannedStep::Set { workspace: desired.id.clone(), body, changes, is_new })
+    (is_new || !changes.is_empty()).then(|| PlannedStep::Set { workspace: desired.id.clone(), body, changes, is_new })
 }
 
 fn change_endpoint(
@@ -344,6 +329,7 @@ mod tests {
 workspaces:
   - id: acme
     plan: advanced
+    notify: []
     endpoints:
       - {id: ep_1, url: 'https://a.example/', events: ['*'], headers: [x-a, x-b]}
       - {id: ep_2, url: 'https://b.example/', events: [message.sent, contact.created], lanes: 4}

@@ -18,12 +18,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const EXAMPLES: &str = "\
 Examples:
   recadero endpoints replay --workspace acme ep_… --state dropped --dry-run   Count the dropped events
-  recadero endpoints replay --workspace acme ep_… --archive --since 24h       Send the last day again";
+  recadero endpoints replay --workspace acme ep_… --since 24h                 Send the last day again";
 
 /// Send events to an endpoint again
 ///
-/// Without a filter, these are all its dropped events, and the delivered ones whose payload is kept. The replay continues in
-/// the service, and `recadero endpoints show` has its progress.
+/// The events come from the archive when the period needs it. Without a filter, these are all events of the endpoint that are
+/// still kept. The replay continues in the service, and `recadero endpoints show` has its progress.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
@@ -45,7 +45,7 @@ pub struct Options {
 #[derive(clap::Args, Clone)]
 struct Selection {
     /// Events received since then: a time such as 2026-01-31T08:00:00Z, yesterday, or 2h for two hours ago
-    #[arg(long, value_name = "TIME", value_parser = flags::time)]
+    #[arg(long, value_name = "TIME", value_parser = flags::time, required_if_eq("archive", "true"))]
     since: Option<u64>,
     /// Events received before then
     #[arg(long, value_name = "TIME", value_parser = flags::time)]
@@ -65,18 +65,18 @@ struct Selection {
     /// Leave out the events that somebody has skipped or discarded by hand
     #[arg(long)]
     exclude_discarded: bool,
-    /// Take the events from the archive; requires --since
+    /// Take only the archive, which requires --since; with false, take only the dropped list and the latest payloads
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    archive: Option<bool>,
+    /// Send the archived events that the endpoint would get today, and did not get then; requires --since
     #[arg(long, requires = "since")]
-    archive: bool,
-    /// Send the events that the endpoint would get today, and did not get then; requires --archive
-    #[arg(long, requires = "archive")]
     missed: bool,
 }
 
 impl Selection {
-    /// Whether it asks for the delivered events of a period, of which a replay without `--archive` has only the latest.
+    /// Whether it asks for the delivered events of a period, of which a replay without the archive has only the latest.
     fn may_lack_deliveries(&self) -> bool {
-        self.since.is_some() && !self.archive && self.reason.is_none() && self.state.as_deref() != Some("dropped")
+        self.since.is_some() && self.reason.is_none() && self.state.as_deref() != Some("dropped")
     }
 }
 
@@ -103,8 +103,8 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     output::print(&if options.target.json { output::json_lines([&replay]) } else { describe(&replay) + "\n" })?;
     if let Some(advice) = advice {
         eprintln!("note: {advice}");
-    } else if options.selection.may_lack_deliveries() && !options.target.json {
-        eprintln!("note: of the delivered events, this has only the latest; older ones need an archive and --archive");
+    } else if options.selection.may_lack_deliveries() && replay.value("archive") != true && !options.target.json {
+        eprintln!("note: of the delivered events, this has only the latest; older ones need an archive");
     }
     if options.wait && replay.text("state") == "cancelled" {
         bail!("the replay was cancelled");
@@ -132,24 +132,17 @@ fn advice(replay: &Record, selection: &Selection) -> Option<String> {
         (Some(until_ms), Ok(since_ms)) if until_ms < since_ms => rfc3339(until_ms),
         _ => since.clone(),
     };
-    if selection.archive {
+    if selection.archive != Some(false) {
         let older = replay.raw("older_matched")?;
         return Some(format!(
-            "the archive lacks the oldest events ({older}); to send them, replay without --archive and with --until {until}"
+            "the archive lacks the oldest events ({older}); to send them, replay with --archive=false --until {until}"
         ));
     }
     let fact = match replay.raw("archive_matched") {
         Some(matched) => format!("the archive has more of these events ({matched})"),
         None => "this has only the latest events, and the archive may have more".to_owned(),
     };
-    Some(match replay.raw("older_matched") {
-        Some(older) => {
-            format!(
-                "{fact}, but lacks the oldest ({older}); replay with --until {until}, then with --archive --since {since}"
-            )
-        }
-        None => format!("{fact}; to send all, use --archive --since {since}"),
-    })
+    Some(format!("{fact}; to send all, leave out --archive=false"))
 }
 
 fn request(selection: &Selection, dry_run: bool) -> Value {
@@ -161,7 +154,10 @@ fn request(selection: &Selection, dry_run: bool) -> Value {
         "state": selection.state,
         "reason": selection.reason,
     });
-    let mut request = json!({"filter": filter, "archive": selection.archive, "dry_run": dry_run});
+    let mut request = json!({"filter": filter, "dry_run": dry_run});
+    if let Some(archive) = selection.archive {
+        request["archive"] = archive.into();
+    }
     // An earlier release refuses these fields.
     if selection.exclude_discarded {
         request["filter"]["exclude_discarded"] = true.into();

@@ -23,10 +23,12 @@ const AUTOMATIC_REASONS: [&str; 3] = ["quota", "exhausted", "gone"];
 
 const EXAMPLES: &str = "\
 Examples:
-  recadero endpoints enable --workspace acme ep_… --backlog all   Enable one, and restore its dropped events
-  recadero endpoints enable --disabled-since 2h --backlog all     Enable all that an outage has disabled";
+  recadero endpoints enable --workspace acme ep_…   Enable one, and restore its dropped events
+  recadero endpoints enable --disabled-since 2h     Enable all that an outage has disabled";
 
 /// Enable an endpoint, or all that were disabled automatically since a time
+///
+/// The events that were dropped since the last delivery are restored, and sent before those that wait.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = EXAMPLES)]
 pub struct Enable {
@@ -44,9 +46,10 @@ pub struct Enable {
     /// run it again.
     #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = flags::time, conflicts_with = "endpoint")]
     disabled_since: Option<u64>,
-    /// What becomes of the waiting events: deliver them, also restore the dropped ones (all), or discard them
-    #[arg(long, default_value = "deliver", value_parser = ["deliver", "all", "discard"])]
-    backlog: String,
+    /// Which events are sent: the dropped and the waiting ones (all, the default), only the waiting ones (deliver), or
+    /// none (discard)
+    #[arg(long, value_parser = ["deliver", "all", "discard"])]
+    backlog: Option<String>,
     /// Do not ask
     ///
     /// Without a terminal to ask on, the command otherwise changes nothing, and exits with the status 2.
@@ -79,12 +82,12 @@ pub async fn enable(options: Enable) -> anyhow::Result<()> {
     let (workspace, endpoint) = options.workspace.as_ref().zip(options.endpoint.as_ref()).context("no endpoint")?;
     let path = format!("{}/enable", endpoint_path(workspace, endpoint));
     let endpoint: Record = client.post(&path, &json!({"backlog": options.backlog})).await?;
-    note_discard(&endpoint, options.backlog == "discard");
+    note_discard(&endpoint, options.backlog.as_deref());
     report(endpoint, workspace, options.json)
 }
 
-fn note_discard(endpoint: &Record, discards: bool) {
-    if discards && endpoint.text("status") == "disabled" {
+fn note_discard(endpoint: &Record, backlog: Option<&str>) {
+    if backlog == Some("discard") && endpoint.text("status") == "disabled" {
         eprintln!(
             "the backlog of {} is still being discarded; the endpoint is enabled when that ends",
             endpoint.text("id")
@@ -103,16 +106,18 @@ async fn enable_all(client: &Client, options: &Enable, since_ms: u64) -> anyhow:
         true => eprint!("{}", list::table(&found.endpoints)),
         false => output::print(&list::table(&found.endpoints))?,
     }
+    let backlog = options.backlog.as_deref();
     if !options.yes {
-        confirm(&format!("Enable {} with --backlog {}?", count(found.endpoints.len(), "endpoint"), options.backlog))?;
+        let endpoints = count(found.endpoints.len(), "endpoint");
+        confirm(&format!("Enable {endpoints} with --backlog {}?", backlog.unwrap_or("all")))?;
     }
     let (mut enabled, mut failed) = (0, 0);
     for listed in &found.endpoints {
         let (workspace, id) = (WorkspaceId::trusted(listed.text("workspace")), EndpointId::trusted(listed.text("id")));
-        match enable_unless_changed(client, &endpoint_path(&workspace, &id), &options.backlog, since_ms).await {
+        match enable_unless_changed(client, &endpoint_path(&workspace, &id), backlog, since_ms).await {
             Ok(Some(endpoint)) => {
                 enabled += 1;
-                note_discard(&endpoint, options.backlog == "discard");
+                note_discard(&endpoint, options.backlog.as_deref());
                 report(endpoint, &workspace, options.json)?;
             }
             Ok(None) => eprintln!("{workspace}/{id}: left as it is, because it has changed since it was listed"),
@@ -138,7 +143,7 @@ async fn enable_all(client: &Client, options: &Enable, since_ms: u64) -> anyhow:
 async fn enable_unless_changed(
     client: &Client,
     path: &str,
-    backlog: &str,
+    backlog: Option<&str>,
     since_ms: u64,
 ) -> anyhow::Result<Option<Record>> {
     match client.get(path).await {

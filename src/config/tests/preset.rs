@@ -39,7 +39,7 @@ fn a_catalogue_that_accepts_nothing_is_refused() {
 }
 
 #[test]
-fn backlogs_borrow_unless_a_limit_differs_from_its_default() {
+fn backlogs_borrow_unless_a_limit_is_below_its_default() {
     for preset in ["", "general"] {
         let borrows = |pairs: &[(&str, &str)]| {
             with(&[pairs, &[("preset", preset)]].concat()).expect("valid").policy.backlog_borrow
@@ -47,7 +47,9 @@ fn backlogs_borrow_unless_a_limit_differs_from_its_default() {
         assert!(borrows(&[]));
         assert!(!borrows(&[("backlog-borrow", "false")]));
         assert!(borrows(&[("backlog-max-events", "100000"), ("backlog-max-bytes", "65536KiB")]));
-        assert!(!borrows(&[("backlog-max-events", "100001")]));
+        assert!(borrows(&[("backlog-max-events", "200000")]));
+        assert!(borrows(&[("backlog-max-bytes", "1GiB")]));
+        assert!(!borrows(&[("backlog-max-events", "99999"), ("backlog-max-bytes", "1GiB")]));
         assert!(!borrows(&[("backlog-max-bytes", "1MiB")]));
         assert!(borrows(&[("backlog-max-bytes", "1MiB"), ("backlog-borrow", "true")]));
     }

@@ -1,4 +1,4 @@
-//! *Resend* in the console, and the advice that a replay without `archive` gives.
+//! *Resend* in the console, the source that a replay chooses, and its advice if the request names one.
 
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::WorkspaceId;
@@ -18,6 +18,7 @@ promises! {
     send_again_finds_dropped_events_that_the_archive_has_no_payload_of,
     send_again_includes_the_events_from_before_the_archive,
     send_again_takes_the_events_that_were_dropped_in_a_period_and_arrived_before_it,
+    a_replay_takes_the_archive_when_its_period_needs_it,
     a_replay_without_archive_says_when_the_archive_reaches_further_back,
     lost_events_name_their_copies_and_a_gap_of_the_archive,
 }
@@ -120,6 +121,8 @@ async fn send_again_includes_the_events_from_before_the_archive(kind: StoreKind)
     assert!(question.text.contains("Resend 71 events?") && !question.text.contains("leaves out"), "{question:?}");
     assert!(ask(&mut browser, &endpoint, "attempts?until=2026-01-02").await.text.contains("Resend 1 event?"));
     let counted = it.post(&format!("{endpoint}/replay"), r#"{"dry_run": true}"#).await.body;
+    assert_eq!((&counted["matched"], counted.get("note")), (&json!(71), None), "{counted}");
+    let counted = it.post(&format!("{endpoint}/replay"), r#"{"dry_run": true, "archive": false}"#).await.body;
     assert_eq!([&counted["archive_matched"], &counted["older_matched"]], [70, 1], "{counted}");
     let of_archive = r#"{"dry_run": true, "archive": true, "filter": {"since": "2025-12-01"}}"#;
     let counted = it.post(&format!("{endpoint}/replay"), of_archive).await.body;
@@ -194,16 +197,39 @@ async fn send_again_takes_the_events_that_were_dropped_in_a_period_and_arrived_b
     assert_eq!(it.get(&format!("{endpoint}/replay")).await.body["matched"], 1);
 }
 
+async fn a_replay_takes_the_archive_when_its_period_needs_it(kind: StoreKind) {
+    let (mut it, endpoint) = with_history(kind).await;
+    let path = format!("{endpoint}/replay");
+    for (filter, matched) in [
+        (json!({}), 73),
+        (json!({"since": "2025-12-01"}), 73),
+        (json!({"since": "2026-01-05"}), 2),
+        (json!({"state": "dropped"}), 2),
+    ] {
+        let counted = it.post(&path, &json!({"dry_run": true, "filter": filter}).to_string()).await.body;
+        assert_eq!((&counted["matched"], counted.get("note")), (&json!(matched), None), "{filter}");
+    }
+    let request = r#"{"filter": {"since": "2025-12-01"}}"#;
+    it.set_away(true);
+    it.restart().await;
+    let refused = it.post(&path, request).await.problem();
+    assert!(refused.starts_with("503 ") && refused.contains("`archive` to false"), "{refused}");
+    assert_eq!(it.get(&path).await.status, 404, "no part of the events is sent in silence");
+    it.set_away(false);
+    let replay = it.post(&path, request).await.body;
+    assert_eq!((&replay["matched"], &replay["archive"]), (&json!(73), &json!(true)), "{replay}");
+}
+
 async fn a_replay_without_archive_says_when_the_archive_reaches_further_back(kind: StoreKind) {
     let (mut it, endpoint) = with_history(kind).await;
     let path = format!("{endpoint}/replay");
-    let of_first = r#"{"filter": {"contact_id": "of-e-0"}}"#;
+    let of_first = r#"{"archive": false, "filter": {"contact_id": "of-e-0"}}"#;
     let replay = it.post(&path, of_first).await.body;
     assert_eq!((&replay["matched"], &replay["archive_matched"]), (&json!(0), &json!(1)), "{replay}");
     let filter = json!({"contact_id": "of-e-0", "since": replay["archive_since"]});
     for request in [
         json!({"dry_run": true, "archive": true, "filter": filter}),
-        json!({"dry_run": true, "filter": {"contact_id": "of-new-0"}}),
+        json!({"dry_run": true, "archive": false, "filter": {"contact_id": "of-new-0"}}),
     ] {
         let counted = it.post(&path, &request.to_string()).await.body;
         assert_eq!((&counted["matched"], counted.get("note")), (&json!(1), None), "{request}");

@@ -113,9 +113,50 @@ async fn start_with_endpoints() -> (Service, Endpoint) {
 
 async fn start_with_file_applied() -> Service {
     let (service, _) = start_with_endpoints().await;
-    let (status, output) = apply(&service, FILE, &[]).await;
+    let (status, output) = apply(&service, FILE, &["--prune"]).await;
     assert_eq!(status, 0, "{output}");
     service
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn apply_deletes_an_endpoint_only_with_prune_and_otherwise_lists_it() {
+    let service = start_with_file_applied().await;
+    let added = service
+        .call("POST", "/v1/workspaces/acme/endpoints", json!({"url": "https://r.example/own", "events": ["*"]}))
+        .await;
+    let name = format!("acme/{} https://r.example/own", added["id"].as_str().unwrap());
+    let before = all_workspaces(&service).await;
+    for options in [&[][..], &["--json"], &["--prune", "--dry-run"]] {
+        let (status, output) = apply(&service, FILE, options).await;
+        assert!(status == 0 && output.contains(&name), "{output}");
+        assert_eq!(all_workspaces(&service).await, before, "{output}");
+    }
+    assert_eq!(apply(&service, FILE, &["--prune"]).await, (0, format!("- {name}\n1 applied\n")));
+    assert_eq!(apply(&service, FILE, &[]).await, (0, "no changes\n".to_owned()));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn apply_keeps_the_settings_of_a_workspace_that_the_file_does_not_name_and_null_resets_one() {
+    let service = Service::start(&[]).await;
+    let path = "/v1/workspaces/acme";
+    let defaults = service.call("PUT", path, json!({"plan": "advanced"})).await;
+    let settings = json!({
+        "plan": "advanced", "name": "Acme", "notify": ["a@b.example"], "locale": "es", "keep_payloads": false,
+        "log_days": 3, "rate": {"events": 5},
+    });
+    let mut expected = service.call("PUT", path, settings).await;
+    assert_eq!(apply(&service, "workspaces: [{id: acme}]", &[]).await, (0, "no changes\n".to_owned()));
+    assert_eq!(apply(&service, "workspaces: [{id: acme, plan: enterprise}]", &[]).await.0, 0);
+    expected["plan"] = json!("enterprise");
+    for field in ["name", "notify", "locale", "keep_payloads", "log_days", "rate"] {
+        let file = format!("workspaces: [{{id: acme, {field}: null}}]");
+        assert_eq!(apply(&service, &file, &[]).await.0, 0);
+        expected[field] = defaults[field].clone();
+        assert_eq!(service.call("GET", path, Value::Null).await, expected, "{field}");
+        assert_eq!(apply(&service, &file, &[]).await, (0, "no changes\n".to_owned()));
+    }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -123,7 +164,7 @@ async fn start_with_file_applied() -> Service {
 async fn a_dry_run_shows_the_changes_and_makes_none() {
     let (service, kept) = start_with_endpoints().await;
     let before = all_workspaces(&service).await;
-    let (status, plan) = apply(&service, FILE, &["--dry-run"]).await;
+    let (status, plan) = apply(&service, FILE, &["--dry-run", "--prune"]).await;
     let expected = [
         "~ acme: notify: [] → [\"ops@acme.example\"]; plan: \"advanced\" → \"enterprise\"".to_owned(),
         format!(
@@ -133,7 +174,7 @@ async fn a_dry_run_shows_the_changes_and_makes_none() {
         ),
         "+ acme https://r.example/new".to_owned(),
         "- acme/ep_… https://r.example/gone".to_owned(),
-        "+ fresh: keep_payloads: true; locale: \"en\"; name: \"\"; notify: []; plan: \"advanced\"".to_owned(),
+        "+ fresh: plan: \"advanced\"".to_owned(),
         "5 to apply (dry run)".to_owned(),
     ];
     let gone = before["workspaces"][0]["endpoints"][1]["id"].as_str().unwrap();
@@ -149,7 +190,7 @@ async fn a_dry_run_shows_the_changes_and_makes_none() {
 async fn apply_makes_the_configuration_match_the_file() {
     let (service, kept) = start_with_endpoints().await;
     let before = all_workspaces(&service).await;
-    let (status, applied) = apply(&service, FILE, &[]).await;
+    let (status, applied) = apply(&service, FILE, &["--prune"]).await;
     assert!(status == 0 && applied.ends_with("5 applied\n") && !applied.contains("s3cret"), "{applied}");
     assert!(applied.contains("+ acme https://r.example/new id ep_") && applied.contains(" secret whsec_"), "{applied}");
     let after = all_workspaces(&service).await;
@@ -174,7 +215,7 @@ async fn apply_makes_the_configuration_match_the_file() {
 async fn apply_prints_a_line_of_json_for_each_change() {
     let (service, kept) = start_with_endpoints().await;
     let lines = async |options: &[&str]| -> Vec<Value> {
-        let (status, output) = apply(&service, FILE, options).await;
+        let (status, output) = apply(&service, FILE, &[options, &["--prune"]].concat()).await;
         assert_eq!(status, 0, "{output}");
         output.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
     };

@@ -95,8 +95,8 @@ async fn publish_seats(service: &Service) {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_known_id_with_other_content_is_counted_and_logged() {
-    let service = Service::start(&[]).await;
+async fn a_known_id_with_other_content_is_discarded_counted_and_logged_on_request() {
+    let service = Service::start(&[("RECADERO_ID_CONFLICTS", "discard")]).await;
     publish_seats(&service).await;
     assert_eq!(metric(&service.process, "recadero_events_duplicate_total").await, 3.0);
     let log = service.process.log();
@@ -107,12 +107,13 @@ async fn a_known_id_with_other_content_is_counted_and_logged() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_known_id_with_other_content_is_kept_on_request() {
-    let service = Service::start(&[("RECADERO_ID_CONFLICTS", "reject")]).await;
+async fn a_known_id_with_other_content_is_kept_as_rejected() {
+    let service = Service::start(&[]).await;
     publish_seats(&service).await;
     let rejected = service.call("GET", "/v1/rejected", Value::Null).await;
     let kept = rejected["data"].as_array().unwrap().iter().map(|it| format!("{} {}", it["reason"], it["message_id"]));
     assert_eq!(kept.collect::<Vec<_>>(), [r#""id_conflict" "m1""#, r#""id_conflict" "m3""#]);
+    assert!(rejected["data"][0]["detail"].as_str().unwrap().contains("with a new id"), "{rejected}");
     assert_eq!(metric(&service.process, "recadero_events_duplicate_total").await, 1.0);
 }
 

@@ -54,6 +54,7 @@ fn event(number: usize, routing_version: u64, lanes: &[LaneId]) -> Append {
         routing_version,
         lanes: vec![lane],
         part: Part::WHOLE,
+        is_excluded_by_plan: false,
     }
 }
 

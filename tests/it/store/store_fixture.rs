@@ -80,6 +80,7 @@ pub fn unmatched_event(workspace: &WorkspaceId, id: &str) -> Append {
         routing_version: 1,
         lanes: Vec::new(),
         part: Part::WHOLE,
+        is_excluded_by_plan: false,
     }
 }
 

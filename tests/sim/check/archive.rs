@@ -95,6 +95,7 @@ fn check_deletions(trace: &[Entry], at: usize) -> Vec<Violation> {
             TraceEvent::EventUnmatched { workspace, event } if deleted.contains(workspace) => {
                 discarded.insert(event);
             }
+            TraceEvent::EventStored { event } => drop(discarded.remove(event)),
             TraceEvent::EventArchived { event } | TraceEvent::EventFollowed { event } if discarded.contains(event) => {
                 let text = format!("the log has event {event}, which arrived while its workspace was deleted");
                 violations.push(Violation { invariant: Invariant::Archive, at, text });

@@ -70,6 +70,7 @@ pub fn check_order(model: &Model, endpoint: &str, problems: &mut Problems) {
 pub fn precedes(model: &Model, earlier: (&DeliveryKey, &Delivery), later: (&DeliveryKey, &Delivery)) -> bool {
     let (earlier_event, later_event) = (&model.events[&earlier.0.0], &model.events[&later.0.0]);
     match (earlier.1.added_by_resend, later.1.added_by_resend) {
+        (None, _) if earlier_event.was_excluded => false,
         (None, None) => earlier_event.queue_position < later_event.queue_position,
         (Some(resent), None) => later_event.consumed.is_some_and(|consumed| resent < consumed),
         (None, Some(resent)) => earlier_event.acked.is_some_and(|acked| acked < resent),

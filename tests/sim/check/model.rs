@@ -100,6 +100,8 @@ impl Model {
                     queue_position: self.events.len(),
                     consumed: None,
                     acked: None,
+                    was_excluded: false,
+                    is_excluded: false,
                 };
                 self.events.entry(event.clone()).or_insert(published);
             }
@@ -119,6 +121,25 @@ impl Model {
             }
             TraceEvent::Synced { events } => self.is_synced.extend(events.iter().map(|event| (event.clone(), true))),
             TraceEvent::MessageAcked { event } => self.apply_ack(event),
+            TraceEvent::EventUnmatched { workspace, event } => {
+                let (entitled, _) = self.plans.get(workspace).copied().unwrap_or_default();
+                let event = self.event(event);
+                event.is_excluded = !entitled;
+                event.was_excluded |= !entitled;
+            }
+            TraceEvent::EventStored { event } => self.event(event).is_excluded = false,
+            TraceEvent::EventRepeated { event } => {
+                if self.event(event).is_excluded {
+                    let text = format!("{event} is taken for a repeat, although the plan has kept it from all lanes");
+                    self.violation(Invariant::Accounting, text);
+                }
+            }
+            TraceEvent::EventRouted { endpoint, event, .. } => {
+                if self.event(event).was_excluded {
+                    let deliveries = &mut self.endpoint(endpoint).deliveries;
+                    deliveries.entry((event.clone(), 0)).or_insert_with(Delivery::new).allowed = true;
+                }
+            }
 
             TraceEvent::PlanChanged { workspace, entitled } => {
                 self.plans.insert(workspace.clone(), (*entitled, at));
@@ -349,10 +370,8 @@ impl Model {
             | TraceEvent::ExportFailed { .. }
             | TraceEvent::LossUnnoticed { .. }
             | TraceEvent::ArchiveExported
-            | TraceEvent::EventUnmatched { .. }
             | TraceEvent::WorkspaceSet { .. }
             | TraceEvent::WorkspaceDeleted { .. }
-            | TraceEvent::EventRouted { .. }
             | TraceEvent::OlderLaneClaimed { .. }
             | TraceEvent::ReplayStarted { .. }
             | TraceEvent::RequestAccepted { .. }

@@ -20,6 +20,10 @@ pub struct Event {
     /// When it was first sent to a consumer, and first acknowledged.
     pub consumed: Option<usize>,
     pub acked: Option<usize>,
+    /// Whether the plan has ever kept it from all lanes. A repeat can then bring it into them, behind later events.
+    pub was_excluded: bool,
+    /// Whether that has happened to each of its messages so far.
+    pub is_excluded: bool,
 }
 
 /// A message that can never be delivered.

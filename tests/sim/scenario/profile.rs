@@ -71,11 +71,6 @@ impl Profile {
             _ => self == Self::Batches,
         }
     }
-
-    /// Whether a duplicate is followed by an event with the same id and other content. No step of the clock may end the window.
-    pub fn has_id_conflicts(self, seed: u64) -> bool {
-        matches!(self, Self::Plain | Self::Batches) && seed % 16 == 9
-    }
 }
 
 impl FromStr for Profile {

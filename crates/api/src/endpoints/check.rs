@@ -157,7 +157,10 @@ impl Service {
         let (before, routing) = tokio::try_join!(self.store.workspace(workspace), self.store.routing(workspace))?;
         let mut plan = before.as_ref().map_or(&self.policy.plans.default, |record| &record.plan).clone();
         let settings = changes.workspace.map(|Fields(json)| {
-            let after = body::parse::<workspaces::Settings>(json.get().as_bytes())?.check(&self.policy.plans)?;
+            let plans = &self.policy.plans;
+            let has_endpoints = !routing.routes.is_empty();
+            let current = before.clone().or_else(|| has_endpoints.then(|| workspaces::default_settings(plans)));
+            let after = body::parse::<workspaces::Settings>(json.get().as_bytes())?.apply(current, plans)?;
             let warnings = self.pause_warning(&plan, &after, routing.routes.len()).into_iter().collect();
             plan.clone_from(&after.plan);
             Ok(CheckedChange { changed: before != Some(after), errors: Vec::new(), warnings })

@@ -141,8 +141,8 @@ pub struct EndpointView {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     warnings: Vec<String>,
-    /// How many dropped events wait again. It is only returned when the endpoint is enabled with the backlog `all`, as are
-    /// `left` and `gone`.
+    /// How many dropped events wait again. It is only returned when the endpoint is enabled with the backlog `all`, which is
+    /// the default. So are `left` and `gone`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     restored: Option<u64>,

@@ -97,6 +97,13 @@ impl Service {
         Ok(enabled)
     }
 
+    /// The choice of a request that names none: the one that loses nothing. Nothing can be restored during a discard.
+    pub async fn default_backlog(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Backlog, Problem> {
+        let endpoint = self.entitled_endpoint(UrlAccess::WHOLE, workspace, endpoint).await?;
+        let is_discarding = self.discard(workspace, &endpoint).await?.is_some();
+        Ok(if is_discarding { Backlog::Deliver } else { Backlog::All })
+    }
+
     /// Returns the discard of an endpoint's backlog, if one is running.
     pub async fn discard(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Discard>, Problem> {
         if endpoint.disabled.is_none() {

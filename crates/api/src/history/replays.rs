@@ -10,6 +10,7 @@ use recadero_core::parsing::input::typed;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_REPLAYS_WITHOUT_DISCARDED};
+use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
 use recadero_history::{FurtherBack, ReplayPlan};
 use serde::{Deserialize, Serialize};
@@ -34,12 +35,13 @@ pub struct NewReplay {
     /// Which events to resend. Without a filter, all events that can be resent.
     #[serde(deserialize_with = "object")]
     filter: FilterFields,
-    /// Resend the events of the archive, however old they are. This needs `filter.since`.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    archive: bool,
-    /// With `archive`, send the events that were not routed to the endpoint, and that fit its subscriptions, its
-    /// conditions and the plan today. They have the original sequence number 0. They then count as routed, so repeating
-    /// the replay sends nothing. The filter cannot have `state` or `reason`.
+    /// Where the events come from. If it is left out, the replay takes the archive when its period needs it. `true` takes
+    /// only the archive, and needs `filter.since`. `false` takes only the dropped list and the latest payloads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    archive: Option<bool>,
+    /// Send the archived events that were not routed to the endpoint, and that fit its subscriptions, its conditions and
+    /// the plan today. They have the original sequence number 0. They then count as routed, so repeating the replay sends
+    /// nothing. The filter needs `since`, and cannot have `state` or `reason`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     missed: bool,
     /// Only count the events.
@@ -90,6 +92,9 @@ pub struct ReplayView {
     /// `running`, `done` or `cancelled`. Null for a dry run.
     #[schema(value_type = Option<String>)]
     state: Option<ReplayState>,
+    /// Present and true if events come from the archive.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    archive: bool,
     /// The number of events that matched the filter at the beginning. With `archive`, it is an estimate until the end.
     matched: u64,
     /// Present and true if a dry run has examined only a part of the period. `matched` is then an estimate, and can be 0
@@ -105,8 +110,8 @@ pub struct ReplayView {
     /// final when the replay is done.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     gaps: Vec<GapView>,
-    /// Present if the request has no `archive`, and the archive reaches further back. Use it as `filter.since`. With
-    /// `archive`, it is present only together with `older_matched`.
+    /// Present if the request has `"archive": false`, and the archive reaches further back. Use it as `filter.since`.
+    /// Otherwise it is present only together with `older_matched`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     archive_since: Option<String>,
@@ -115,7 +120,7 @@ pub struct ReplayView {
     #[schema(nullable = false)]
     archive_matched: Option<u64>,
     /// With `archive_since`, the number of matching events from before it. A replay from the archive lacks them. Replay
-    /// them without `archive`, and with `archive_since` as `filter.until`.
+    /// them with `"archive": false`, and with `archive_since` as `filter.until`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     older_matched: Option<u64>,
@@ -126,14 +131,23 @@ pub struct ReplayView {
 }
 
 impl ReplayView {
+    fn of_dry_run(plan: &ReplayPlan) -> Self {
+        Self {
+            archive: plan.filter.archived_part().is_some(),
+            matched: plan.events,
+            partial: plan.is_estimate(),
+            gaps: plan.missing.gaps().into_iter().map(GapView::from).collect(),
+            ..Self::default()
+        }
+    }
+
     fn with_advice(self, further_back: Option<FurtherBack>) -> Self {
         let Some(FurtherBack { since_ms, events, older }) = further_back else { return self };
         let note = if older > 0 {
-            "the archive lacks the oldest of these events; replay until `archive_since` without `archive`, and from \
-             then on with it"
+            "the archive lacks the oldest of these events; to send them, replay with `archive` set to false and \
+             `filter.until` set to `archive_since`"
         } else {
-            "this replay has only the latest events, and the archive can reach further back; to use it, set `archive` to \
-             true and `filter.since` to `archive_since`"
+            "this replay has only the latest events, and the archive can reach further back; to use it, leave out `archive`"
         };
         Self {
             archive_since: Some(rfc3339(since_ms)),
@@ -150,6 +164,7 @@ impl From<Replay> for ReplayView {
         Self {
             id: Some(replay.id),
             state: Some(replay.state),
+            archive: replay.filter.archived_part().is_some(),
             matched: replay.matched,
             partial: false,
             resent: replay.resent,
@@ -166,15 +181,16 @@ impl From<Replay> for ReplayView {
 /// ends of their lanes in their original order, a few at a time, so they arrive after newer events. The replay continues
 /// in the background; `GET` shows its progress.
 ///
-/// With `archive`, it resends the events of a period from the archive. With `missed` as well, it sends those that the
-/// endpoint never got, such as the ones from before it was created.
+/// If there is an archive, the replay takes it when its period needs it, unless `archive` is false. Without `filter.since`,
+/// the period is as long as the archive's. If the archive cannot be read, the response is 503, and nothing is sent. With
+/// `missed`, the replay sends the events that the endpoint never got, such as the ones from before it was created.
 ///
 /// A replay goes as fast as the endpoint takes events, and keeps about four seconds of its work in the lanes. If new events
 /// leave no room, the replay gets a tenth of the deliveries. A replay of up to 200 events is added at once.
 ///
 /// An endpoint has one replay at a time. With an `Idempotency-Key`, a repeated request returns the same replay.
 ///
-/// Without `archive`:
+/// From the dropped list and the latest payloads:
 ///
 /// - The events are selected when the replay starts, and each is sent once. A payload that is deleted before the replay
 ///   reaches it is not sent, so `resent` can be lower than `matched`.
@@ -183,9 +199,10 @@ impl From<Replay> for ReplayView {
 /// - The replay pauses while more than 1,000 events wait, or while the endpoint is not enabled.
 /// - The state `dropped` selects the list of dropped events, including dropped copies of delivered events.
 /// - Of several events that share an id, at most the last dropped and the last delivered one are sent.
-/// - The response has `archive_since` if the archive has more matching events, or cannot count them within two seconds.
+/// - With `"archive": false`, the response has `archive_since` if the archive has more matching events, or cannot count them
+///   within two seconds.
 ///
-/// With `archive`:
+/// From the archive:
 ///
 /// - Each event is sent once and with its own payload, even after a crash. Events that still wait, were erased or have
 ///   no payload are left out.
@@ -218,11 +235,11 @@ pub async fn create(
     key: IdempotencyKey,
     Body(request): Body<NewReplay>,
 ) -> Result<Json<ReplayView>, Problem> {
-    service.endpoint(&at.workspace, &at.endpoint).await?;
-    let filter =
-        ReplayFilter { archive: request.archive, missed: request.missed, ..request.filter.into_filter(&service)? };
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let archive = request.archive.unwrap_or(request.missed);
+    let mut filter = ReplayFilter { archive, missed: request.missed, ..request.filter.into_filter(&service)? };
     if filter.missed && !filter.archive {
-        return Err(Problem::with_field(Code::InvalidBody, "missed", "needs the archive; set `archive` to true"));
+        return Err(Problem::with_field(Code::InvalidBody, "missed", "needs the archive; leave out `archive`"));
     }
     if filter.missed && (filter.dropped.is_some() || filter.reason.is_some()) {
         let field = if filter.dropped.is_some() { "filter.state" } else { "filter.reason" };
@@ -235,13 +252,24 @@ pub async fn create(
             "is missing; a replay of the archive needs it",
         ));
     }
-    let further_back = service.history(&at.workspace).advise(&at.endpoint, &filter).await?;
+    let names_source = request.archive.is_some() || request.missed;
+    let mut chosen = None;
+    let further_back;
+    if names_source {
+        further_back = service.history(&at.workspace).advise(&at.endpoint, &filter).await?;
+    } else {
+        let plan = service.plan_from_any_source(&at.workspace, &endpoint, &filter).await?;
+        further_back = plan.left_out();
+        filter = plan.filter.clone();
+        chosen = Some(plan);
+    }
     if request.dry_run {
         audit::describe_void();
-        let plan = service.plan_from(&at.workspace, &at.endpoint, &filter).await?;
-        let gaps = plan.missing.gaps().into_iter().map(GapView::from).collect();
-        let counted = ReplayView { matched: plan.events, partial: plan.is_estimate(), gaps, ..ReplayView::default() };
-        return Ok(Json(counted.with_advice(further_back)));
+        let plan = match chosen {
+            Some(plan) => plan,
+            None => service.plan_from(&at.workspace, &at.endpoint, &filter).await?,
+        };
+        return Ok(Json(ReplayView::of_dry_run(&plan).with_advice(further_back)));
     }
     service.require_plan(&at.workspace).await?;
     let replay = service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
@@ -404,6 +432,23 @@ impl Service {
     ) -> Result<(u64, u64), Problem> {
         let ReplayPlan { events, until, .. } = self.plan_from(workspace, endpoint, filter).await?;
         Ok((events, until))
+    }
+
+    /// Plans a replay from the sources that have its events. Fails if the archive may have more, and cannot be read.
+    async fn plan_from_any_source(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+        filter: &ReplayFilter,
+    ) -> Result<ReplayPlan, Problem> {
+        let plan = self.history(workspace).plan_replay(endpoint, filter).await?;
+        if let Err(error) = plan.missing.require_finished() {
+            tracing::warn!(%error, "replay refused");
+            let detail = "the archive cannot be read, and may have more of these events, so nothing was sent; try again, or set \
+                          `archive` to false for only the dropped list and the latest payloads";
+            return Err(Problem::new(Code::StoreUnavailable, detail));
+        }
+        Ok(plan)
     }
 
     /// Plans a replay from the sources that its filter names, if the installation has them.

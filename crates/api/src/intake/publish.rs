@@ -86,7 +86,8 @@ pub struct PublishedEvent {
 /// RabbitMQ has confirmed the event.
 ///
 /// To repeat a request safely, set an `event_id`, or send an `Idempotency-Key`. An event that is published again within
-/// the deduplication window is delivered only once.
+/// the deduplication window is delivered only once. Another event with the same id also gets 202, and then joins the
+/// rejected messages.
 ///
 /// If the request has a `traceparent` header, the deliveries continue its trace.
 ///

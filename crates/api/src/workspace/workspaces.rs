@@ -1,5 +1,6 @@
 //! Workspaces: their plan, who gets their notices, and their error quota.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -20,11 +21,12 @@ use recadero_core::store::journal::{Erased, Marked};
 use recadero_core::store::records::{QuotaUse, Retention, Workspace};
 use recadero_core::store::seek::Seek;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
 
 use crate::access::auth::{Admin, Staff};
 use crate::document::schemas;
-use crate::request::body::{Body, Integer, integer_or_null, not_null, patch_or_default};
+use crate::request::body::{Body, Integer, not_null, patch_or_default};
 use crate::request::conditional::IfNoneMatch;
 use crate::request::fields;
 use crate::request::page::{Page, PageParams, Params};
@@ -42,61 +44,45 @@ const CHANGE_ATTEMPTS_MAX: usize = 16;
 const NOT_SET_UP: &str = "This workspace was not set up, so check its id. Any history that the archive has under this id is \
     erased, and later events are discarded until a PUT or a new endpoint creates the workspace";
 
-/// The settings of a workspace. Fields that are missing or null get their default values.
-#[derive(Deserialize, ToSchema)]
-#[schema(as = NewWorkspace)]
-#[serde(deny_unknown_fields)]
-pub struct Settings {
-    /// The plan of the workspace. It decides whether the workspace can use webhooks. Letter case does not matter. It can
-    /// be left out if all plans include webhooks.
-    #[schema(value_type = String, required = true, pattern = "^[A-Za-z0-9._-]{1,64}$", example = "advanced")]
-    #[serde(default, deserialize_with = "not_null")]
-    plan: Option<String>,
-    /// The name of the workspace, for display.
-    #[schema(schema_with = schemas::workspace_name, required = false)]
-    name: Option<String>,
-    /// The e-mail addresses that receive notices.
-    #[schema(schema_with = schemas::notify, required = false)]
-    notify: Option<Vec<String>>,
-    /// The language of notices: `en` or `es`. Defaults to `en`.
-    #[schema(pattern = "^(en|es)$")]
-    locale: Option<String>,
-    /// The rate for endpoints that have none of their own.
-    #[schema(schema_with = schemas::workspace_rate, required = false)]
-    rate: Option<RateChange>,
-    /// Whether payloads of delivered events are kept, for viewing and resending. Defaults to `true`.
-    keep_payloads: Option<bool>,
-    /// The maximum age of the logs in days. The operator's limit applies as well.
-    #[schema(minimum = 1, maximum = 3650)]
-    #[serde(default, deserialize_with = "integer_or_null")]
-    log_days: Option<u16>,
-}
+/// The body of a `PUT`. It has the fields of a change, and can also create the workspace.
+#[derive(Clone, Deserialize)]
+#[serde(transparent)]
+pub struct Settings(WorkspaceChange);
 
-impl Settings {
-    pub fn check(self, plans: &Plans) -> Result<Workspace, Problem> {
-        let plan = self.plan.or_else(|| plans.are_all_entitled().then(|| plans.default.clone()));
-        let plan = plan.ok_or_else(|| Problem::with_field(Code::InvalidBody, "plan", "is missing"))?;
-        let mut errors = Errors::default();
-        let record = Workspace {
-            plan: errors.check(fields::plan(plans, &plan)),
-            name: errors.check(fields::text("name", self.name.unwrap_or_default(), fields::NAME_CHARS_MAX)),
-            notify: errors.check(fields::notify(self.notify.unwrap_or_default())),
-            locale: errors.check(fields::locale(self.locale.unwrap_or_else(default_locale))),
-            rate: errors.check(self.rate.map(|rate| rate.apply(None)).transpose()),
-            retention: Retention {
-                deletes_payloads: self.keep_payloads == Some(false),
-                log_days: errors.check(self.log_days.map(fields::log_days).transpose()),
-            },
-        };
-        errors.finish().map(|()| record)
+impl PartialSchema for Settings {
+    fn schema() -> RefOr<Schema> {
+        WorkspaceChange::schema()
     }
 }
 
-/// A change of a workspace. A field that is missing keeps its value, and null sets the default value.
+impl ToSchema for Settings {
+    fn name() -> Cow<'static, str> {
+        "NewWorkspace".into()
+    }
+}
+
+impl Settings {
+    /// Returns the new settings of a workspace. `current` is `None` if it does not exist.
+    pub fn apply(self, current: Option<Workspace>, plans: &Plans) -> Result<Workspace, Problem> {
+        let Self(change) = self;
+        if current.is_none() && change.plan.is_none() && !plans.are_all_entitled() {
+            return Err(Problem::with_field(Code::InvalidBody, "plan", "is missing"));
+        }
+        let mut record = current.unwrap_or_else(|| default_settings(plans));
+        if change.rate.is_some() {
+            // Unlike a `PATCH`, a `PUT` replaces a rate as a whole.
+            record.rate = None;
+        }
+        change.apply(record, plans)
+    }
+}
+
+/// Settings of a workspace. A field that is missing keeps its value, and null sets the default value.
 #[derive(Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WorkspaceChange {
-    /// The plan of the workspace. Letter case does not matter. It cannot be null.
+    /// The plan of the workspace. It decides whether the workspace can use webhooks. Letter case does not matter, and it
+    /// cannot be null. A new workspace needs one, unless all plans include webhooks.
     #[schema(value_type = String, required = false, pattern = "^[A-Za-z0-9._-]{1,64}$", example = "advanced")]
     #[serde(default, deserialize_with = "not_null")]
     plan: Option<String>,
@@ -227,6 +213,11 @@ pub struct Quota {
     next_leaves_at: Option<String>,
 }
 
+/// The settings of a workspace that has none of its own.
+pub(crate) fn default_settings(plans: &Plans) -> Workspace {
+    Workspace { plan: plans.default.clone(), locale: default_locale(), ..Workspace::default() }
+}
+
 fn default_locale() -> String {
     fields::LOCALES[0].to_owned()
 }
@@ -272,10 +263,11 @@ pub async fn list(
     Ok(Json(Page { data, next_cursor: ids.next_cursor, incomplete: omissions.is_incomplete() }))
 }
 
-/// Create or replace a workspace
+/// Create or update a workspace
 ///
-/// Sets all fields: those that you leave out get their default values. Requires an admin token, because the platform
-/// decides about the plan. To change only some fields, use `PATCH`.
+/// Fields that you leave out keep their values, or have their defaults in a new workspace. Null resets a field to its
+/// default value, except `plan`. A `rate` is replaced as a whole. Requires an admin token, because the platform decides
+/// about the plan.
 #[utoipa::path(
     put,
     path = "/v1/workspaces/{workspace}",
@@ -285,6 +277,8 @@ pub async fn list(
     request_body = Settings,
     responses(
         (status = 200, body = WorkspaceView),
+        (status = 409, description = "`conflict`: many other requests changed the workspace at the same time",
+            body = problem::Body, content_type = "application/problem+json"),
         (status = 412, description = "`conflict`: `If-None-Match` is `*`, and the workspace already has settings",
             body = problem::Body, content_type = "application/problem+json"),
     ),
@@ -299,7 +293,7 @@ pub(crate) async fn put(
     let state = if if_none_match.is_any() {
         service.create_workspace(&workspace, settings).await?
     } else {
-        service.set_workspace(&workspace, settings).await?
+        service.change_workspace(&workspace, |current| settings.clone().apply(current, &service.policy.plans)).await?
     };
     Ok(Json(WorkspaceView::new(workspace, state)))
 }
@@ -326,7 +320,7 @@ pub(crate) async fn patch(
     WorkspacePath(workspace): WorkspacePath,
     Body(change): Body<WorkspaceChange>,
 ) -> Result<Json<WorkspaceView>, Problem> {
-    let apply = |record| change.clone().apply(record, &service.policy.plans);
+    let apply = |current: Option<_>| change.clone().apply(current.ok_or_else(no_workspace)?, &service.policy.plans);
     let state = service.change_workspace(&workspace, apply).await?;
     Ok(Json(WorkspaceView::new(workspace, state)))
 }
@@ -418,26 +412,16 @@ impl Service {
 
     fn state_of(&self, record: Option<Workspace>) -> WorkspaceState {
         let plans = &self.policy.plans;
-        let defaults = || Workspace { plan: plans.default.clone(), locale: default_locale(), ..Workspace::default() };
         WorkspaceState {
             is_set: record.is_some(),
             is_entitled: plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str())),
-            record: record.unwrap_or_else(defaults),
+            record: record.unwrap_or_else(|| default_settings(plans)),
         }
-    }
-
-    /// Replaces the settings of a workspace.
-    async fn set_workspace(&self, workspace: &WorkspaceId, settings: Settings) -> Result<WorkspaceState, Problem> {
-        let record = settings.check(&self.policy.plans)?;
-        let before = self.store.workspace(workspace).await?.unwrap_or_default();
-        self.prepare_workspace_change(workspace, &before, &record).await?;
-        self.store.put_workspace(workspace, &record).await?;
-        Ok(self.state_of(Some(record)))
     }
 
     /// Stores the first settings of a workspace. Of two concurrent requests, one fails.
     async fn create_workspace(&self, workspace: &WorkspaceId, settings: Settings) -> Result<WorkspaceState, Problem> {
-        let record = settings.check(&self.policy.plans)?;
+        let record = settings.apply(None, &self.policy.plans)?;
         if self.store.workspace(workspace).await?.is_none() {
             self.prepare_workspace_change(workspace, &Workspace::default(), &record).await?;
             if self.store.put_workspace_if(workspace, None, &record).await? {
@@ -448,18 +432,21 @@ impl Service {
         Err(Problem::new(Code::Conflict, detail).with_status(StatusCode::PRECONDITION_FAILED))
     }
 
-    /// Changes some settings of an existing workspace, without undoing a concurrent change of the others.
+    /// Changes some settings of a workspace, without undoing a concurrent change of the others. `change` gets `None` if the
+    /// workspace does not exist.
     async fn change_workspace(
         &self,
         workspace: &WorkspaceId,
-        change: impl Fn(Workspace) -> Result<Workspace, Problem>,
+        change: impl Fn(Option<Workspace>) -> Result<Workspace, Problem>,
     ) -> Result<WorkspaceState, Problem> {
         for _ in 0..CHANGE_ATTEMPTS_MAX {
-            let before = self.find_workspace(workspace).await?.ok_or_else(no_workspace)?;
-            let record = change(before.record.clone())?;
-            self.prepare_workspace_change(workspace, &before.record, &record).await?;
-            let expected = before.is_set.then_some(&before.record);
-            if self.store.put_workspace_if(workspace, expected, &record).await? {
+            let found = self.find_workspace(workspace).await?;
+            let has_settings = found.as_ref().is_some_and(|state| state.is_set);
+            let before = found.map(|state| state.record);
+            let record = change(before.clone())?;
+            let before = before.unwrap_or_default();
+            self.prepare_workspace_change(workspace, &before, &record).await?;
+            if self.store.put_workspace_if(workspace, has_settings.then_some(&before), &record).await? {
                 return Ok(self.state_of(Some(record)));
             }
         }
@@ -539,7 +526,8 @@ impl Service {
     /// Sets the rate for endpoints of a workspace that have none of their own. The other settings stay.
     pub async fn set_workspace_rate(&self, workspace: &WorkspaceId, rate: Option<Rate>) -> Result<(), Problem> {
         self.existing_workspace(workspace).await?;
-        self.change_workspace(workspace, |record| Ok(Workspace { rate, ..record })).await.map(drop)
+        let set_rate = |current: Option<_>| Ok(Workspace { rate, ..current.ok_or_else(no_workspace)? });
+        self.change_workspace(workspace, set_rate).await.map(drop)
     }
 
     /// Returns an error unless the workspace's plan includes webhooks.

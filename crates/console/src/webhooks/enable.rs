@@ -172,9 +172,9 @@ async fn enable(
     form: FormData,
 ) -> Result<Response, Problem> {
     let backlog = match form.get("backlog") {
-        "all" => Backlog::All,
+        "deliver" => Backlog::Deliver,
         "discard" => Backlog::Discard,
-        _ => Backlog::Deliver,
+        _ => Backlog::All,
     };
     let before = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let back = origin(&at, Some(form.get("from")));

@@ -126,7 +126,7 @@ names! {
         MissingEventType = "missing_event_type",
         /// A message of a source has nothing where its payload should be.
         MissingPayload = "missing_payload",
-        /// An earlier event had the same id and other content, and `RECADERO_ID_CONFLICTS` is `reject`.
+        /// An earlier event had the same id and other content.
         IdConflict = "id_conflict",
     }
 }
@@ -218,8 +218,9 @@ pub fn reject_unknown_type(event_type: &str, types: &EventTypes) -> Rejection {
 }
 
 /// What a publisher can do about events that differ but have one id.
-pub const ID_CONFLICT_ADVICE: &str = "give each event its own id: event_id in the body counts before the property \
-                                      message_id, and a source's event_id can list several places";
+pub const ID_CONFLICT_ADVICE: &str = "publish this event with a new id, and give each event its own id: event_id in \
+                                      the body counts before the property message_id, and a source's event_id can \
+                                      list several places";
 
 /// The rejection for an event whose id is known with other content.
 pub fn reject_id_conflict(id: &EventId) -> Rejection {

@@ -121,6 +121,11 @@ impl RoutingTable {
         self.routing.version
     }
 
+    /// Whether the workspace's plan is one of those that include webhooks.
+    pub fn is_entitled(&self, plans: &Plans) -> bool {
+        plans.includes_webhooks(self.routing.plan.as_deref())
+    }
+
     /// The lanes that receive an event: one for each endpoint that wants it, and none if the plan does not include
     /// webhooks.
     pub fn lanes(&self, event: &Event, plans: &Plans) -> Vec<LaneId> {
@@ -140,7 +145,7 @@ impl RoutingTable {
     /// Whether a subscription to `*` would get the events of a type.
     #[doc(hidden)]
     pub fn is_covered_by_all(&self, event_type: &EventType, plans: &Plans) -> bool {
-        plans.includes_webhooks(self.routing.plan.as_deref()) && !self.is_unknown(event_type)
+        self.is_entitled(plans) && !self.is_unknown(event_type)
     }
 
     /// The endpoints that subscribe to an event type and have a condition for it.
@@ -158,7 +163,7 @@ impl RoutingTable {
     }
 
     fn subscribed(&self, event_type: &EventType, plans: &Plans) -> Cow<'_, [usize]> {
-        match plans.includes_webhooks(self.routing.plan.as_deref()) {
+        match self.is_entitled(plans) {
             true => self.with_wildcards(event_type, self.without_wildcards(event_type)),
             false => Cow::default(),
         }

@@ -148,9 +148,9 @@ impl Policy {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum IdConflicts {
-    /// It is acknowledged like a duplicate. This is the default.
+    /// It is acknowledged like a duplicate.
     Discard,
-    /// It is kept in `recadero.rejected`.
+    /// It is kept in `recadero.rejected`. This is the default.
     Reject,
 }
 
@@ -283,7 +283,7 @@ impl Default for Policy {
             evict_behind: true,
             backlog_borrow: false,
             egress_controls: true,
-            id_conflicts: IdConflicts::Discard,
+            id_conflicts: IdConflicts::Reject,
             user_agent: None,
             archive: None,
             recover_by_default: false,

@@ -2,8 +2,14 @@
 //!
 //! A publisher may use a known id for another event by mistake. To notice that without keeping events, the store
 //! remembers each id with four bytes of a digest of its content. The second event is not delivered, because receivers
-//! recognise events by their id too. By default it is not kept either: many publishers repeat an event with a new
-//! timestamp, and would fill `recadero.rejected`.
+//! recognise events by their id too. The router moves it to `recadero.rejected`.
+//!
+//! The id of an event that the plan keeps from all lanes is not remembered. Nothing has such an event, not even the archive, so
+//! publishing it again is the only way back after a wrong plan. If the plan is corrected before RabbitMQ has the acknowledgement,
+//! a redelivery is accepted in the same way, and can arrive after later events.
+//!
+//! Rejected: accepting such an id again only from a message that is not redelivered. The second publication can be redelivered
+//! too, and would be lost.
 
 mod pre_leases;
 
@@ -68,7 +74,9 @@ pub trait Appender: Send + Sync {
     /// result is [`AppendOutcome::Duplicate`]. The window is divided into four buckets of time. An id is remembered for
     /// the rest of the bucket in which it was last seen, and for the four that follow. A repeat counts as seen, so a
     /// batch that cannot be made durable can be repeated for any length of time. The id keeps the
-    /// [digest](Append::content_digest) of its first event, and [`Appended::conflicts`] lists the repeats with another.
+    /// [digest](Append::content_digest) of its first event, and [`Appended::conflicts`] lists the events with another.
+    /// These do not count as seen, or a publisher that keeps using an id would never get another event through. Neither does
+    /// an unmatched event that is [excluded by the plan](Append::is_excluded_by_plan).
     ///
     /// **Routing.** Events whose routing version is not the current one are ignored, even if their ids were seen
     /// before, and so are all later events of their workspaces. The result is [`AppendOutcome::Outdated`], and
@@ -146,6 +154,8 @@ pub struct Append {
     /// One lane for each endpoint that subscribes to the event, within `part`. It may be empty.
     pub lanes: Vec<LaneId>,
     pub part: Part,
+    /// Whether the workspace's plan lacks webhooks or this type, so that `lanes` is empty.
+    pub is_excluded_by_plan: bool,
 }
 
 /// What an append does besides storing events in their lanes.
@@ -185,7 +195,8 @@ impl Part {
 impl Append {
     /// An event with the lanes that a routing determines.
     pub fn new(event: &Event, routing: &RoutingTable, plans: &Plans) -> Self {
-        Self::of_part(event, routing.version(), routing.lanes(event, plans), Part::WHOLE)
+        let whole = Self::of_part(event, routing.version(), routing.lanes(event, plans), Part::WHOLE);
+        Self { is_excluded_by_plan: !routing.is_entitled(plans), ..whole }
     }
 
     /// An event with the lanes of one part.
@@ -200,6 +211,7 @@ impl Append {
             routing_version,
             lanes,
             part,
+            is_excluded_by_plan: false,
         }
     }
 
@@ -272,14 +284,14 @@ pub enum AppendOutcome {
     Partial,
     /// The id was seen before.
     Duplicate,
-    /// The event has no lane. Its id is remembered as seen.
+    /// The event has no lane. Its id is remembered as seen, unless the plan has excluded it.
     Unmatched,
     /// The event was ignored, because its routing version or its part is not the current one.
     Outdated,
 }
 
 impl AppendOutcome {
-    /// Whether the event needs no further call. Its id then counts as seen.
+    /// Whether the event needs no further call.
     pub fn is_final(self) -> bool {
         !matches!(self, Self::Outdated | Self::Partial)
     }

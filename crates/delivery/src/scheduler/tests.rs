@@ -157,6 +157,7 @@ fn event(id: &str, lanes: Vec<LaneId>) -> Append {
         routing_version: 0,
         lanes,
         part: Part::WHOLE,
+        is_excluded_by_plan: false,
     }
 }
 

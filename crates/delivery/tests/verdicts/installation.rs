@@ -151,6 +151,7 @@ impl Installation {
             routing_version: self.store.routing(&lane.workspace).await.expect("routing").version,
             lanes: vec![lane.clone()],
             part: Part::WHOLE,
+            is_excluded_by_plan: false,
         };
         self.store.append(&[event], ReservedPermits::NONE).await.is_ok()
     }

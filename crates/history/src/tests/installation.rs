@@ -142,6 +142,7 @@ impl Installation {
             routing_version: store.routing(&self.workspace).await.unwrap().version,
             lanes: vec![lane.clone()],
             part: Part::WHOLE,
+            is_excluded_by_plan: false,
         };
         store.open_appender().await.unwrap().append(&[append], ReservedPermits::NONE).await.unwrap();
         tokio::time::sleep(Duration::from_millis(2)).await;

@@ -197,7 +197,7 @@ impl AppendContext<'_> {
         parts.route(event, &routing, plans);
         let subscribers = routing.subscriber_count(&event.event_type, plans);
         prepared.filtered.store(subscribers.saturating_sub(parts.lane_count()), Ordering::Relaxed);
-        parts.next(event, self.whole_lanes_max)
+        Append { is_excluded_by_plan: !routing.is_entitled(plans), ..parts.next(event, self.whole_lanes_max) }
     }
 }
 

@@ -142,9 +142,13 @@ fn append_event(
     }
     let window_ms = millis(operation.policy.limits.dedupe_window);
     workspace.seen_ids.expire(operation.now_ms, window_ms);
-    if workspace.seen_ids.contains(&event.id) {
-        let is_conflict = workspace.seen_ids.insert(&event.id, event.content_digest(), operation.now_ms, window_ms);
-        appended.conflicts.extend(is_conflict.then_some(appended.outcomes.len()));
+    let content = event.content_digest();
+    if let Some(known) = workspace.seen_ids.content_of(&event.id) {
+        if known == content {
+            workspace.seen_ids.insert(&event.id, content, operation.now_ms, window_ms);
+        } else {
+            appended.conflicts.push(appended.outcomes.len());
+        }
         return AppendOutcome::Duplicate;
     }
     let stored_until = workspace.partial_events.get(&event.id);
@@ -152,11 +156,15 @@ fn append_event(
         appended.stored_until.extend(stored_until.map(|endpoint| (appended.outcomes.len(), endpoint.clone())));
         return AppendOutcome::Outdated;
     }
+    let is_unmatched = event.part == Part::WHOLE && event.lanes.is_empty();
     if let Some(until) = &event.part.until {
         workspace.partial_events.insert(event.id.clone(), until.clone());
     } else {
         workspace.partial_events.remove(&event.id);
-        workspace.seen_ids.insert(&event.id, event.content_digest(), operation.now_ms, window_ms);
+        let may_come_again = is_unmatched && event.is_excluded_by_plan;
+        if !may_come_again {
+            workspace.seen_ids.insert(&event.id, content, operation.now_ms, window_ms);
+        }
     }
     let mut recipients = Vec::new();
     for lane in &event.lanes {
@@ -188,7 +196,7 @@ fn append_event(
     }
     match event.part {
         Part { until: Some(_), .. } => AppendOutcome::Partial,
-        Part { after: None, .. } if event.lanes.is_empty() => AppendOutcome::Unmatched,
+        _ if is_unmatched => AppendOutcome::Unmatched,
         _ => AppendOutcome::Stored,
     }
 }

@@ -101,7 +101,10 @@ impl QueryStore for MemoryStore {
     async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>> {
         let state = self.lock();
         let found = state.workspaces.iter().filter(|(_, workspace)| workspace.exists());
-        Ok(found.filter(|(_, workspace)| workspace.seen_ids.contains(event)).map(|(id, _)| id.clone()).collect())
+        Ok(found
+            .filter(|(_, workspace)| workspace.seen_ids.content_of(event).is_some())
+            .map(|(id, _)| id.clone())
+            .collect())
     }
 
     async fn token_generation(&self, workspace: &WorkspaceId) -> Result<u64> {

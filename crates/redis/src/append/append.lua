@@ -227,8 +227,9 @@ end
 
 -- Appends the next event, which has this position in the call. Returns the outcome.
 local function append_event(position)
-  local owner, routing_version, bytes, content, lane_count, has_texts, part_after, part_until, behind =
-    fields_of_appended_event(args.events, 'owner routing_version bytes content lane_count has_texts part_after part_until', event_at)
+  local owner, routing_version, bytes, content, lane_count, has_texts, is_excluded, part_after, part_until, behind =
+    fields_of_appended_event(args.events,
+      'owner routing_version bytes content lane_count has_texts is_excluded part_after part_until', event_at)
   event_at = behind
   local workspace, digest, its_targets = owners[owner], args.digests[position], next_targets(lane_count)
   local metadata, body = args.texts[texts_read + 1], args.texts[texts_read + 2]
@@ -262,8 +263,9 @@ local function append_event(position)
     save_partial_event(workspace, digest, part_until, body_id)
   end
   if part_until ~= '' then return APPEND_PARTIAL end
-  seen[digest] = content
-  if lane_count > 0 or stored_until ~= '' then return APPEND_STORED end
+  local is_stored = lane_count > 0 or stored_until ~= ''
+  if is_stored or is_excluded == 0 then seen[digest] = content end
+  if is_stored then return APPEND_STORED end
   return workspace.is_deleted and APPEND_WORKSPACE_DELETED or APPEND_UNMATCHED
 end
 
@@ -286,8 +288,8 @@ local function read_seen(hashes, sets, first, last)
   end
 end
 
--- Appends the events from `first` to `last`. All ids are remembered as seen, also those of duplicates: a batch may be repeated
--- for longer than the dedupe window until it is durable.
+-- Appends the events from `first` to `last`. A duplicate renews its id, because a batch may be repeated for longer than the
+-- dedupe window until it is durable. A conflict does not.
 local function append_to_partition(partition, first, last)
   local hashes = {partition.ids_0, partition.ids_1, partition.ids_2, partition.ids_3, partition.ids_4}
   local sets = {partition.seen_0, partition.seen_1, partition.seen_2, partition.seen_3, partition.seen_4}
@@ -297,7 +299,7 @@ local function append_to_partition(partition, first, last)
   for position = first, last do
     local outcome, digest = append_event(position), args.digests[position]
     outcomes[position] = outcome
-    if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then
+    if seen[digest] and outcome ~= APPEND_OUTDATED and outcome ~= APPEND_CONFLICT then
       local count = #remembered
       remembered[count + 1], remembered[count + 2] = digest, seen[digest]
     end

@@ -98,6 +98,7 @@ impl RedisAppender {
                     content: event.content_digest(),
                     lane_count: number(event.lanes.len()),
                     has_texts: options.is_recorded(event).into(),
+                    is_excluded: event.is_excluded_by_plan.into(),
                     part_after: event.part.after.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                     part_until: event.part.until.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                 };
@@ -124,11 +125,12 @@ impl RedisAppender {
         if self.store.durability != Durability::Memory {
             let mut unconfirmed = self.unconfirmed.lock().await;
             // The final part is accepted only after the others, so it is enough to confirm that one.
-            for (event, _) in events.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_final()) {
-                unconfirmed
-                    .entry(self.store.partition(&event.workspace))
-                    .or_default()
-                    .push(id_digest(&event.workspace, &event.id));
+            for (event, outcome) in events.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_final()) {
+                let ids = unconfirmed.entry(self.store.partition(&event.workspace)).or_default();
+                let leaves_no_id = *outcome == AppendOutcome::Unmatched && event.is_excluded_by_plan;
+                if !leaves_no_id {
+                    ids.push(id_digest(&event.workspace, &event.id));
+                }
             }
         }
         appended.outcomes.extend(outcomes);

@@ -41,6 +41,8 @@ record! {
         lane_count: u16,
         /// 1 if the call has its metadata and its body.
         has_texts: u8,
+        /// 1 if the plan keeps it from all lanes.
+        is_excluded: u8,
         /// The fields of its `Part`, or empty.
         part_after: String,
         part_until: String,

@@ -17,15 +17,14 @@ pub struct SeenIds {
 }
 
 impl SeenIds {
-    /// Adds an id to the current bucket. Returns whether it is known with other content, which it then keeps.
-    pub fn insert(&mut self, id: &EventId, content: [u8; 4], now_ms: u64, window_ms: u64) -> bool {
-        let first = self.buckets.values().find_map(|ids| ids.get(id).copied()).unwrap_or(content);
-        self.buckets.entry(bucket_at(now_ms, window_ms)).or_default().insert(id.clone(), first);
-        first != content
+    /// Adds an id to the current bucket.
+    pub fn insert(&mut self, id: &EventId, content: [u8; 4], now_ms: u64, window_ms: u64) {
+        self.buckets.entry(bucket_at(now_ms, window_ms)).or_default().insert(id.clone(), content);
     }
 
-    pub fn contains(&self, id: &EventId) -> bool {
-        self.buckets.values().any(|ids| ids.contains_key(id))
+    /// The digest of the event that has this id, if the id is known.
+    pub fn content_of(&self, id: &EventId) -> Option<[u8; 4]> {
+        self.buckets.values().find_map(|ids| ids.get(id).copied())
     }
 
     /// Keeps the current bucket and as many before it as the window has.

@@ -15,6 +15,9 @@ promises! {
     an_id_is_forgotten_after_a_window_and_a_quarter,
     a_duplicate_restarts_the_window,
     an_id_keeps_the_content_of_its_first_event,
+    a_conflict_does_not_restart_the_window,
+    an_event_that_the_plan_has_excluded_can_be_appended_again,
+    an_id_that_was_stored_stays_known_without_the_plan,
     ids_are_remembered_per_workspace,
     a_repeated_batch_appends_only_new_events,
     an_event_without_lanes_is_unmatched_and_its_id_is_remembered,
@@ -95,6 +98,36 @@ async fn a_duplicate_restarts_the_window(open: &Open) {
     assert_eq!(fixture.publish(&["1"]).await.outcomes, [AppendOutcome::Stored]);
 }
 
+async fn a_conflict_does_not_restart_the_window(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.publish(&["1"]).await;
+    let other = [Append { body: "{}".into(), ..fixture.event("w", "1", None).await }];
+    fixture.advance(HOUR);
+    assert_eq!(fixture.append(&other).await.conflicts, [0]);
+    fixture.advance(15 * MINUTE);
+    assert_eq!(fixture.append(&other).await.outcomes, [AppendOutcome::Stored]);
+}
+
+/// The event as a router appends it while the plan lacks webhooks.
+async fn excluded(fixture: &StoreFixture, id: &str) -> Append {
+    Append { lanes: Vec::new(), is_excluded_by_plan: true, ..fixture.event("w", id, None).await }
+}
+
+async fn an_event_that_the_plan_has_excluded_can_be_appended_again(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    let event = excluded(&fixture, "1").await;
+    assert_eq!(fixture.append(&[event.clone(), event]).await.outcomes, [AppendOutcome::Unmatched; 2]);
+    assert_eq!(fixture.publish(&["1", "1"]).await.outcomes, [AppendOutcome::Stored, AppendOutcome::Duplicate]);
+    assert_eq!(fixture.deliver_all().await, ["1"]);
+}
+
+async fn an_id_that_was_stored_stays_known_without_the_plan(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.publish(&["1"]).await;
+    assert_eq!(fixture.append(&[excluded(&fixture, "1").await]).await.outcomes, [AppendOutcome::Duplicate]);
+    assert_eq!(fixture.publish(&["1"]).await.outcomes, [AppendOutcome::Duplicate]);
+}
+
 async fn ids_are_remembered_per_workspace(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     fixture.publish(&["1"]).await;
@@ -112,7 +145,8 @@ async fn a_repeated_batch_appends_only_new_events(open: &Open) {
 
 async fn an_event_without_lanes_is_unmatched_and_its_id_is_remembered(open: &Open) {
     let fixture = StoreFixture::open(open).await;
-    let unmatched = fixture.publish(&["1"]).await;
+    let event = Append { is_excluded_by_plan: false, ..fixture.event("w", "1", None).await };
+    let unmatched = fixture.append(&[event]).await;
     assert_eq!((unmatched.outcomes, unmatched.ready), (vec![AppendOutcome::Unmatched], vec![]));
     assert_eq!(fixture.publish(&["1"]).await.outcomes, [AppendOutcome::Duplicate]);
 }
