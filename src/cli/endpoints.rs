@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, bail};
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::parsing::masking::is_masked;
 use reqwest::Method;
 use serde_json::{Value, json};
 use url::Url;
@@ -110,6 +111,11 @@ struct Run {
     /// `--json`, on stderr.
     #[arg(long)]
     prune: bool,
+    /// Let endpoints take their headers and passwords to a URL with another scheme, host or port
+    ///
+    /// Without it, the file must have their values, or remove them.
+    #[arg(long)]
+    move_credentials: bool,
     /// Print one line of JSON for each change, and nothing else
     ///
     /// Each line has `action`, `workspace` and `dry_run`. The action decides the other fields.
@@ -178,6 +184,14 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         Command::Export(options) => super::block_on(async {
             let mut workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
             workspaces.iter_mut().for_each(Workspace::leave_out_unset_limits);
+            let mut workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
+            workspaces.iter_mut().for_each(Workspace::leave_out_unset_limits);
+            let mut endpoints = workspaces.iter().flat_map(|workspace| workspace.endpoints.iter().flatten());
+            if endpoints.any(|endpoint| Url::parse(&endpoint.url).is_ok_and(|url| is_masked(&url))) {
+                eprintln!(
+                    "warning: the URLs are masked, so `apply` refuses this file; use a token with endpoints:write"
+                );
+            }
             print!("{}", input::yaml::write(&File { workspaces })?);
             Ok(())
         }),
@@ -187,7 +201,8 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 /// Applies a file to an API in this process.
 pub async fn apply_endpoints(file: &Path, api: Url, token: &str) -> anyhow::Result<()> {
     let client = Client::direct(api, ApiToken::parse(token)?)?;
-    apply(&client, &Run { file: file.to_owned(), dry_run: false, prune: false, json: false }).await
+    apply(&client, &Run { file: file.to_owned(), dry_run: false, prune: false, move_credentials: false, json: false }).await
+    apply(&client, &Run { file: file.to_owned(), dry_run: false, move_credentials: false, json: false }).await
 }
 
 async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
@@ -206,6 +221,7 @@ async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
         );
     }
     let Checked { mut steps, faults } = check::check(client, &file).await?;
+    let Checked { mut steps, faults } = check::check(client, &file, options.move_credentials).await?;
     refuse_faults(&name, &document, faults)?;
     if !options.prune {
         list_instead_of_deleting(&mut steps, options.json);

@@ -87,7 +87,7 @@ pub struct Options {
     #[arg(long = "api-url", visible_alias = "api", value_name = "URL")]
     #[arg(value_parser = flags::Unrepeated(flags::url), help_heading = HTTP)]
     api: Option<Url>,
-    /// Token for the API: an admin token, or one of the workspace that is not read-only
+    /// Token for the API: an admin token, or one of the workspace with the scope events:publish
     #[arg(long = "api-token", visible_alias = "token", value_name = "TOKEN")]
     #[arg(env = "RECADERO_API_TOKEN", hide_env_values = true, help_heading = HTTP)]
     token: Option<String>,

@@ -42,7 +42,8 @@ struct Create {
     name: Option<String>,
     /// What the token may do: endpoints:read, endpoints:write, payloads:read or events:publish; repeat the flag for several
     ///
-    /// By default, a workspace token has all scopes, and a staff token has endpoints:read.
+    /// By default, a workspace token has all scopes but events:publish, and a staff token has endpoints:read. Creating an
+    /// endpoint or changing its URL needs both endpoints:write and payloads:read.
     #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',')]
     scopes: Vec<String>,
     /// How long the token is valid, at most 365d; defaults to 1h for a workspace token, and 30d for a staff token

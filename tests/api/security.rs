@@ -3,6 +3,8 @@
 mod access;
 mod audit;
 mod client_limits;
+mod destinations;
 mod erasure;
+mod responses;
 mod staff;
 mod tokens;

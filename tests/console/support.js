@@ -19,12 +19,13 @@ const WORDS = {
         search: "Customer, webhook or event", field: "Event ID or contact ID", events: "Events",
         delivered: "Delivered", waiting: "Waiting", unwanted: "Received; no webhook wanted it", none: "No event was found.",
         ahead: "1 event is ahead of this one.", reason: "Not subscribed to this type", hidden: "does not include the bodies",
+        response: "does not include the response",
     },
     es: {
         search: "Cliente, webhook o evento", field: "ID de evento o de contacto", events: "Eventos",
         delivered: "Entregado", waiting: "En espera", unwanted: "Recibido; ningún webhook lo pedía",
         none: "No se ha encontrado ningún evento.", ahead: "Hay 1 evento por delante de este.",
-        reason: "No está suscrito a este tipo", hidden: "no incluye el cuerpo",
+        reason: "No está suscrito a este tipo", hidden: "no incluye el cuerpo", response: "no incluye la respuesta",
     },
 };
 const WINDOWS = { wide: { width: 1200, height: 800 }, phone: { width: 390, height: 800 } };
@@ -129,7 +130,7 @@ module.exports = (shared) => describe("support", { concurrency: false }, () => {
                 await look("list");
                 await search(words.field, "evt-1234", "**/acme/events/evt-1234");
                 await page.getByRole("link", { name: "Warehouse" }).click();
-                await page.getByText("thank you").waitFor();
+                await page.getByText(words.response).waitFor();
                 assert.ok(!(await page.content()).includes("private"));
                 await search(words.search, "evt-2000", "**/acme/events/evt-2000");
                 await user.close();

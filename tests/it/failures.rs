@@ -6,4 +6,4 @@ mod failure_reasons;
 mod mail;
 mod notices;
 mod outages;
-mod quota;
+pub mod quota;

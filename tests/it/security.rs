@@ -1,6 +1,7 @@
 //! Security and privacy: forbidden addresses, encryption, erasure, and the isolation of workspaces.
 
 mod attack_fixture;
+mod disclosure;
 mod encryption;
 mod erasure;
 mod fairness;

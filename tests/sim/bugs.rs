@@ -434,7 +434,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::ChannelRateIgnored,
         file: "crates/core/src/store/records/chat.rs",
-        correct: "self.format.rate(&self.url)",
+        correct: "self.format.rate(&self.whole().url)",
         wrong: "None",
     },
     Patch {

@@ -35,7 +35,7 @@ use recadero::store::queue_place::LocatedEvent;
 use recadero::store::queued_event::QueuedEvent;
 use recadero::store::records::{
     Attempt, AttemptRow, Config, DroppedEvent, DroppedSpan, Endpoint, HourStats, PutResult, QuotaUse, ResendFrom,
-    ResendResult, Switch, Switched, Unblock, Workspace,
+    ResendResult, Switch, Switched, Unblock, UrlPart, Workspace,
 };
 use recadero::store::replays::{Replay, ResendableEvent, StoredCopy};
 use recadero::store::restore::{RestoreRequest, RestoreStep};
@@ -1116,9 +1116,10 @@ impl QueryStore for Connection {
     async fn find_readable_endpoints(
         &self,
         text: &str,
+        url_part: UrlPart,
         limit: usize,
     ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
-        self.memory().find_readable_endpoints(text, limit).await
+        self.memory().find_readable_endpoints(text, url_part, limit).await
     }
     async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
         self.memory().find_readable_event(event).await

@@ -43,6 +43,8 @@ pub struct Details {
     pub event: Option<EventId>,
     /// The fields that were changed.
     pub fields: Vec<&'static str>,
+    /// Whether credentials go to another origin. The entry names this among the fields.
+    pub moves_credentials: bool,
     /// The name of a token that is created or revoked.
     pub token: Option<String>,
     /// Whether nothing was done, for example because the user has to confirm first.
@@ -167,10 +169,11 @@ impl Pending {
         // Its id follows from that of the first, so that the store recognises a repeat.
         let id = entry.id.chars().rev().collect();
         let further = details.further_action.map(|action| AuditEntry { id, action, event: None, ..entry.clone() });
+        let moved = details.moves_credentials.then_some("move_credentials");
         let first = AuditEntry {
             endpoint: details.endpoint.clone().or(entry.endpoint),
             event: details.event.clone().or(entry.event),
-            fields: details.fields.iter().map(|field| (*field).to_owned()).collect(),
+            fields: details.fields.iter().copied().chain(moved).map(str::to_owned).collect(),
             token: details.token.clone(),
             ..entry
         };

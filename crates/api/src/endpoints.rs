@@ -28,6 +28,7 @@ mod advice;
 mod chat;
 pub mod check;
 pub mod create;
+pub mod destination;
 pub(crate) mod egress_outage;
 mod export;
 pub mod forecast;
@@ -115,7 +116,7 @@ pub async fn list(
             service.endpoints_among(access, &workspace, id.as_slice()).await?
         }
     };
-    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &service))))
+    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &service, &caller))))
 }
 
 /// The position of an endpoint in the list, as a cursor contains it.
@@ -149,7 +150,7 @@ pub async fn get(
     let forecast = service.forecast(&at.workspace, &endpoint).await?;
     let lag = service.lag(&at.workspace, &endpoint, forecast).await;
     let discard = service.discard(&at.workspace, &endpoint).await?;
-    let mut view = EndpointView::tagged(endpoint, &service);
+    let mut view = EndpointView::tagged(endpoint, &service, &caller);
     view.body.lost = lost.map(|lost| lost::LostView::new(lost, service.can_exclude_discarded()));
     if let Some(discard) = discard {
         view.body.health.add_discard(discard);
@@ -244,7 +245,7 @@ pub async fn enable(
             .enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, enable.backlog)?)
             .await?;
         let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
-        let mut view = EndpointView::tagged(endpoint, &service);
+        let mut view = EndpointView::tagged(endpoint, &service, &caller);
         view.body.add_handover(removed);
         return Ok((StatusCode::OK, view));
     }
@@ -252,9 +253,10 @@ pub async fn enable(
         Some(backlog) => backlog,
         None => service.default_backlog(&at.workspace, &at.endpoint).await?,
     };
-    let enabled = service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
+    let enabled = service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await;
+    let enabled = enabled.map_err(|problem| problem.for_caller(&caller))?;
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
-    let mut view = EndpointView::tagged(endpoint, &service);
+    let mut view = EndpointView::tagged(endpoint, &service, &caller);
     if enabled.is_pending {
         view.body.health.add_discard(Discard { enables: true });
     }
@@ -303,7 +305,7 @@ pub async fn disable(
 ) -> Result<Tagged<EndpointView>, Problem> {
     service.disable_endpoint(&at.workspace, &at.endpoint).await?;
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::tagged(endpoint, &service))
+    Ok(EndpointView::tagged(endpoint, &service, &caller))
 }
 
 /// Whether the receiver at a changed URL has to answer a challenge, if the operator requires verified URLs.
@@ -425,7 +427,7 @@ impl Service {
         endpoint.ok_or_else(Problem::no_endpoint)
     }
 
-    /// The same for code that does not need its URL, which is masked if it is secret.
+    /// The same for code that does not need its URL, which is masked.
     pub(crate) async fn endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
         self.endpoint_for(UrlAccess::MASKED, workspace, id).await
     }

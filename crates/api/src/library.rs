@@ -179,8 +179,6 @@ from_service! {
     async fn restorable_events(workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<u64, Problem>;
     async fn disable_endpoint(workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<(), Problem>;
     async fn delete_endpoint(workspace: &WorkspaceId, endpoint: &EndpointId, known: &IfMatch) -> Result<u64, Problem>;
-    async fn update_endpoint(workspace: &WorkspaceId, id: &EndpointId, known: &IfMatch, patch: Patch)
-        -> Result<Endpoint, Problem>;
     async fn erase_contact(workspace: &WorkspaceId, contact: &str, from: Option<Cursor>, steps_max: usize)
         -> Result<ErasureReceipt, Problem>;
     async fn require_event_types(workspace: &WorkspaceId, endpoint: Option<&EndpointId>, subscribed: &[EventType])

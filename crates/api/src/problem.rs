@@ -28,6 +28,8 @@ pub struct Problem {
     /// How long the client should wait before it tries again, if that differs from the default of the status.
     retry_after: Option<Duration>,
     reason: Option<Box<ProblemReason>>,
+    /// The body of a response that the detail is about. Only [`Problem::for_caller`] shows it.
+    response: Option<Box<str>>,
     /// Further errors of the same request.
     others: Vec<Problem>,
 }
@@ -36,7 +38,7 @@ impl Problem {
     /// An error. `detail` says what is wrong and what to do.
     pub fn new(code: Code, detail: impl Into<String>) -> Self {
         let (status, detail) = (code.status(), detail.into());
-        Self { code, status, detail, field: None, retry_after: None, reason: None, others: Vec::new() }
+        Self { code, status, detail, field: None, retry_after: None, reason: None, response: None, others: Vec::new() }
     }
 
     /// An error in one field. `sentence` says what is wrong with the field and what to do.
@@ -111,6 +113,19 @@ impl Problem {
     pub fn sentence(&self) -> &str {
         let field = self.field.as_deref();
         field.and_then(|field| self.detail.strip_prefix(field)?.strip_prefix(": ")).unwrap_or(&self.detail)
+    }
+
+    /// Adds the body of the response that the detail is about.
+    pub(crate) fn with_response(self, body: String) -> Self {
+        Self { response: (!body.is_empty()).then(|| body.into()), ..self }
+    }
+
+    /// Quotes that body in the detail, if the caller may read responses.
+    pub(crate) fn for_caller(mut self, caller: &crate::Caller) -> Self {
+        match self.response.take() {
+            Some(body) if caller.may_read_payloads() => self.followed_by(&format!(" with the body {body:?}")),
+            _ => self,
+        }
     }
 
     /// Adds a text to the end of the detail.

@@ -2,7 +2,6 @@
 
 pub mod input;
 pub mod mail_address;
-#[doc(hidden)]
 pub mod masking;
 #[doc(hidden)]
 pub mod search_term;

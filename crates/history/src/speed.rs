@@ -42,7 +42,7 @@ pub async fn read_speed(store: &dyn Store, workspace: &WorkspaceId, endpoint: &E
         batch: config.batch,
         request_us: if has_unknown_limit { 0 } else { request_ms * 1_000 },
         interval_us: if obstacle == Some(Obstacle::Refusals) { pace.token_interval_us() } else { pace.interval_us },
-        chat_interval_us: config.format.rate(&config.url).map(|rate| rate.interval_us()),
+        chat_interval_us: config.chat_rate().map(|rate| rate.interval_us()),
         obstacle,
     })
 }

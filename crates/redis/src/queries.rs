@@ -23,7 +23,9 @@ use recadero_core::store::history::{History, LogReach, PastDrop, first_seq};
 use recadero_core::store::overview::Overview;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
+use recadero_core::store::records::{
+    Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, UrlPart, Workspace,
+};
 use recadero_core::store::retrying_lane::RetryingLane;
 use recadero_core::store::scans::{Lookup, Matches, Scope};
 use recadero_core::store::search::{Found, Search};
@@ -84,15 +86,16 @@ impl QueryStore for RedisStore {
     }
 
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
-        self.find_readable_endpoints(text, limit).await?.require_complete()
+        self.find_readable_endpoints(text, UrlPart::Whole, limit).await?.require_complete()
     }
 
     async fn find_readable_endpoints(
         &self,
         text: &str,
+        url_part: UrlPart,
         limit: usize,
     ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
-        self.timed(StoreOperation::FindEndpoints, self.search_endpoints(text, limit.min(PAGE_ROWS_MAX))).await
+        self.timed(StoreOperation::FindEndpoints, self.search_endpoints(text, url_part, limit.min(PAGE_ROWS_MAX))).await
     }
 
     async fn search(&self, search: &Search) -> Result<Found> {

@@ -18,6 +18,7 @@ use hyper::body::Incoming;
 use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt, Postponed, Transport};
 use recadero_core::attempts::remark::Remark;
 use recadero_core::parsing::input::file;
+use recadero_core::parsing::masking::Mask;
 use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::access_tokens::{AccessToken, AccessTokens, FetchedToken};
 use recadero_core::webhook::{Request, status_with_code};
@@ -66,16 +67,18 @@ impl HttpSender {
         let started_at = self.clock.monotonic().min(request.begin_by);
         let mut timer = pin!(sleep(self.timeout));
         let limit = AttemptTimeLimit { started_at, timer: timer.as_mut() };
-        let attempted = self.attempt(request.clone(), success, limit).await?;
+        let mut attempted = self.attempt(request.clone(), success, limit).await?;
         if attempted.status() != Some(401) {
+            attempted.mask(&Mask::of_headers([&token]));
             return Ok(attempted);
         }
         // The token may have been revoked.
         let limit = AttemptTimeLimit { started_at, timer: timer.as_mut() };
         match self.token(&request, tokens, Some(&token), limit).await? {
-            Ok(token) => {
-                request.headers.insert(AUTHORIZATION, token);
+            Ok(renewed) => {
+                request.headers.insert(AUTHORIZATION, renewed.clone());
                 let mut attempted = self.attempt(request, success, AttemptTimeLimit { started_at, timer }).await?;
+                attempted.mask(&Mask::of_headers([&token, &renewed]));
                 attempted.transport.note(Remark::TokenRenewed);
                 Ok(attempted)
             }

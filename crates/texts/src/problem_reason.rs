@@ -178,6 +178,12 @@ pub enum ProblemReason {
     },
     /// The current client secret is for another token URL.
     ClientSecretNeeded,
+    /// A new URL has another origin, and would get credentials that the request does not name.
+    CredentialsWouldMove,
+    /// Only those who may read payloads can choose a URL.
+    UrlNeedsPayloads,
+    /// A URL was copied from where it is masked.
+    MaskedUrl,
     InvalidCertificate(CertificateProblem),
     InvalidTime,
 }

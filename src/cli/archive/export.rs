@@ -6,7 +6,6 @@ use recadero_api::history::attempts::AttemptView;
 use recadero_archive::{Error, Exported, Selection};
 use recadero_core::clock::{Clock, millis, rfc3339};
 use recadero_core::ids::WorkspaceId;
-use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 
 use crate::cli::block_on;
@@ -99,7 +98,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
             progress.report(|| {
                 format!("{} so far; {} of {} partitions", totals.text(), totals.partitions, settings.partitions)
             });
-            write_record(&mut output, record, &policy, &mut totals)
+            write_record(&mut output, record, &mut totals)
         };
         let exported = archive.export(&selection, &mut sink).await;
         match exported.and_then(|()| Ok(output.flush()?)) {
@@ -118,7 +117,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     })
 }
 
-fn write_record(output: &mut impl Write, record: Exported<'_>, policy: &Policy, totals: &mut Totals) -> io::Result<()> {
+fn write_record(output: &mut impl Write, record: Exported<'_>, totals: &mut Totals) -> io::Result<()> {
     let line = match record {
         Exported::Event { workspace, event } => {
             totals.events += 1;
@@ -134,9 +133,7 @@ fn write_record(output: &mut impl Write, record: Exported<'_>, policy: &Policy, 
         Exported::Attempt { workspace, endpoint, attempt } => {
             totals.attempts += 1;
             let mut line = json!({"kind": "attempt", "workspace": workspace, "endpoint": endpoint});
-            if let (Value::Object(line), Value::Object(fields)) =
-                (&mut line, json!(AttemptView::new(attempt, None, policy)))
-            {
+            if let (Value::Object(line), Value::Object(fields)) = (&mut line, json!(AttemptView::stored(attempt))) {
                 // It depends on settings that the command does not know.
                 line.extend(fields.into_iter().filter(|(name, _)| name != "explanation"));
             }

@@ -34,9 +34,10 @@ struct OfWorkspace {
 }
 
 /// Checks a file, and prints warnings.
-pub async fn check(client: &Client, file: &File) -> anyhow::Result<Checked> {
+pub async fn check(client: &Client, file: &File, moves_credentials: bool) -> anyhow::Result<Checked> {
     let restores_ids = restores_ids(client, file).await?;
-    let checks = stream::iter(&file.workspaces).map(|workspace| check_workspace(client, workspace, restores_ids));
+    let checks = stream::iter(&file.workspaces)
+        .map(|workspace| check_workspace(client, workspace, restores_ids, moves_credentials));
     let mut checks = checks.buffered(WORKSPACES_AT_ONCE).enumerate();
     let (mut all, mut is_unchecked) = (Checked::default(), false);
     let mut former_ids = 0;
@@ -89,6 +90,16 @@ fn add_former_ids(desired: &Workspace, steps: &mut [PlannedStep]) {
     }
 }
 
+fn confirm_moves(steps: &mut [PlannedStep]) {
+    for step in steps {
+        if let PlannedStep::Change { body, .. } = step
+            && body.get("url").is_some()
+        {
+            body["move_credentials"] = json!(true);
+        }
+    }
+}
+
 fn repeated_ids(file: &File) -> Vec<Fault> {
     let mut ids = HashSet::new();
     let mut faults = Vec::new();
@@ -103,11 +114,19 @@ fn repeated_ids(file: &File) -> Vec<Fault> {
     faults
 }
 
-async fn check_workspace(client: &Client, desired: &Workspace, restores_ids: bool) -> anyhow::Result<OfWorkspace> {
+async fn check_workspace(
+    client: &Client,
+    desired: &Workspace,
+    restores_ids: bool,
+    moves_credentials: bool,
+) -> anyhow::Result<OfWorkspace> {
     let current = client.workspace(&desired.id).await?;
     let (mut steps, faults) = plan(desired, current.as_ref());
     if restores_ids {
         add_former_ids(desired, &mut steps);
+    }
+    if moves_credentials {
+        confirm_moves(&mut steps);
     }
     let warnings = ignored_statuses(desired, current.as_ref());
     let mut result = OfWorkspace { checked: Checked { steps: Vec::new(), faults }, warnings, is_unchecked: false };
@@ -173,7 +192,12 @@ impl OfWorkspace {
         };
         for error in list("errors") {
             let [field, detail] = ["field", "detail"].map(|name| error[name].as_str().unwrap_or_default());
-            let fault = Fault::new(field, detail.strip_prefix(&format!("{field}: ")).unwrap_or(detail));
+            let sentence = detail.strip_prefix(&format!("{field}: ")).unwrap_or(detail);
+            let fault = match field {
+                // The command has a flag in place of this field.
+                "move_credentials" => Fault::new("url", sentence.replace(field, "--move-credentials")),
+                _ => Fault::new(field, sentence),
+            };
             self.checked.faults.push(match index {
                 Some(index) => fault.inside(&format!("endpoints[{index}]")),
                 None => fault,

@@ -34,6 +34,8 @@ pub struct Options {
     #[arg(long, value_parser = ["enabled", "disabled", "paused"])]
     status: Option<String>,
     /// Search all workspaces for an endpoint's id, or for part of its URL
+    ///
+    /// Without the scope endpoints:write, it must be a part of the host, or the whole URL.
     #[arg(long, value_name = "TEXT", conflicts_with = "workspace")]
     query: Option<String>,
     /// List up to 500 endpoints across workspaces: failing ones, or those with the largest or oldest backlogs

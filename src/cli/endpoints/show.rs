@@ -43,6 +43,7 @@ fn describe(endpoint: &Record, replay: String) -> String {
         None => text(&summary["events"]),
     };
     let map = |name: &str| endpoint.raw(name).filter(|json| *json != "{}").unwrap_or_default().to_owned();
+    let explanation = &endpoint.value("last_attempt")["explanation"];
     output::fields([
         ("id", endpoint.text("id")),
         ("external id", endpoint.text("external_id")),
@@ -55,6 +56,9 @@ fn describe(endpoint: &Record, replay: String) -> String {
         ("status", list::status(endpoint)),
         ("disabled at", text(&endpoint.value("disabled")["at"])),
         ("health", output::first_of(&endpoint.value("health"), "detail", "state")),
+        ("last failure", text(&explanation["what"])),
+        ("likely cause", text(&explanation["cause"])),
+        ("what to do", text(&explanation["action"])),
         ("waiting", events(endpoint.value("backlog"))),
         ("dropped", events(endpoint.value("dropped"))),
         ("lost", lost(&endpoint.value("lost"))),

@@ -7,6 +7,7 @@ use recadero::api::{CODE_TTL, INVALID_TOKENS_MAX, openapi};
 use recadero_core::events::event_types::EventTypes;
 use serde_json::{Value, json};
 
+use super::destinations::token;
 use crate::ENDPOINTS;
 use crate::console::Browser;
 use crate::service::{Service, StoreKind, TOKEN, send_request};
@@ -199,7 +200,9 @@ async fn tokens_of_a_deleted_workspace_stay_invalid_when_it_is_created_again(kin
 #[tokio::test]
 async fn known_tokens_can_publish_while_the_store_is_unavailable() {
     let mut service = Service::start(StoreKind::Redis).await;
-    let (known, unknown) = (service.token("acme", false).await, service.token("other", false).await);
+    let scopes = json!({"scopes": ["endpoints:read", "events:publish"]});
+    let known = token(&service, "/v1/workspaces/acme/tokens", scopes.clone()).await;
+    let unknown = token(&service, "/v1/workspaces/other/tokens", scopes).await;
     assert_eq!(service.send_as(&known, "GET", ENDPOINTS, "").await.status, 200);
     service.stop_redis();
     service.pass(Duration::from_secs(3600 - 1));
@@ -250,7 +253,7 @@ async fn invalid_requests_for_tokens_are_refused(kind: StoreKind) {
 }
 
 #[tokio::test]
-async fn whoever_creates_a_token_that_writes_and_reads_no_payloads_is_warned_that_it_gets_them() {
+async fn whoever_creates_a_token_that_writes_and_reads_no_payloads_is_warned_that_it_chooses_no_urls() {
     let service = Service::start(StoreKind::Memory).await;
     for path in ["/v1/workspaces/acme/tokens", "/v1/staff-tokens"] {
         for (scopes, is_warned) in [
@@ -259,7 +262,8 @@ async fn whoever_creates_a_token_that_writes_and_reads_no_payloads_is_warned_tha
             (json!(["endpoints:read"]), false),
         ] {
             let created = service.post(path, &json!({"name": "Ana", "scopes": scopes}).to_string()).await;
-            let has_warning = created.body["warnings"][0].as_str().is_some_and(|text| text.contains("past ones"));
+            let has_warning =
+                created.body["warnings"][0].as_str().is_some_and(|text| text.contains("cannot create endpoints"));
             assert_eq!((created.status, has_warning), (201, is_warned), "{created:?}");
         }
     }

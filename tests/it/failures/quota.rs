@@ -20,7 +20,7 @@ use crate::service::{Endpoint, Service, TIMEOUT};
 const SETTLE_TIME: Duration = Duration::from_millis(400);
 
 /// A consumer of messages that are published on `recadero.outcomes` from now on.
-struct Outcomes {
+pub struct Outcomes {
     _connection: Connection,
     _channel: Channel,
     consumer: Consumer,
@@ -32,7 +32,7 @@ impl Outcomes {
         Self::bind_to(rabbit, &["endpoint.*", "event.*"]).await
     }
 
-    async fn bind_to(rabbit: &Rabbit, routing_keys: &[&str]) -> Self {
+    pub async fn bind_to(rabbit: &Rabbit, routing_keys: &[&str]) -> Self {
         let connection = rabbit.connection().await;
         let channel = connection.create_channel().await.unwrap();
         let (exclusive, none) = (QueueDeclareOptions { exclusive: true, ..Default::default() }, FieldTable::default);
@@ -48,7 +48,7 @@ impl Outcomes {
 
     /// Returns the `message_id` and body of all messages up to the one for which `is_last` is true, and of those that
     /// follow shortly.
-    async fn until(&mut self, mut is_last: impl FnMut(&Value) -> bool) -> Vec<(String, Value)> {
+    pub async fn until(&mut self, mut is_last: impl FnMut(&Value) -> bool) -> Vec<(String, Value)> {
         let (mut messages, mut limit) = (Vec::new(), TIMEOUT);
         while let Ok(Some(message)) = tokio::time::timeout(limit, self.consumer.next()).await {
             let message = message.unwrap();

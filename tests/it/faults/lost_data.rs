@@ -60,7 +60,8 @@ impl Site {
     }
 
     async fn token(&self, path: &str) -> String {
-        let (status, body) = self.process.api("POST", path, Some(&json!({"name": "n"}))).await;
+        let settings = json!({"name": "n", "scopes": ["endpoints:write", "payloads:read", "events:publish"]});
+        let (status, body) = self.process.api("POST", path, Some(&settings)).await;
         assert_eq!(status, 201, "{body}");
         body["token"].as_str().unwrap().to_owned()
     }

@@ -199,6 +199,7 @@ fn p99(name: &str, mut durations: Vec<Duration>) -> Duration {
 }
 
 pub async fn create_token(service: &Service, workspace: &str) -> String {
-    let created = service.call("POST", &format!("/v1/workspaces/{workspace}/tokens"), json!({})).await;
+    let scopes = json!({"scopes": ["endpoints:write", "payloads:read", "events:publish"]});
+    let created = service.call("POST", &format!("/v1/workspaces/{workspace}/tokens"), scopes).await;
     created["token"].as_str().unwrap().to_owned()
 }

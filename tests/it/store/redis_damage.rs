@@ -7,6 +7,7 @@ use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::journal::{ArchiveLink, LinkState};
+use recadero_core::store::records::UrlPart;
 
 use super::backends::{PARTITIONS, open_redis};
 use super::redis_data::key;
@@ -106,7 +107,7 @@ async fn searches_and_reports_skip_damage_and_say_that_they_are_incomplete() {
     assert_eq!((&found.endpoints[..], found.is_incomplete), (&intact[..], true));
 
     server.cli(&["SET", &key("configs:w"), "text"]).await;
-    let found = store.find_readable_endpoints(&url, 9).await.unwrap();
+    let found = store.find_readable_endpoints(&url, UrlPart::Whole, 9).await.unwrap();
     assert_eq!((&found.found[..], found.is_incomplete), (&intact[2..], true));
 
     let other = (partition_of("w").0 + 1) % 4;

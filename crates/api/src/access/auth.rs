@@ -54,6 +54,16 @@ impl Caller {
         self.has(Scopes::ENDPOINTS_WRITE)
     }
 
+    /// Whether the caller may see payloads, and the responses that can repeat them.
+    pub fn may_read_payloads(&self) -> bool {
+        self.has(Scopes::PAYLOADS_READ)
+    }
+
+    /// Whether the caller may create endpoints and change their URLs. Whoever chooses where events go can read them.
+    pub fn may_choose_urls(&self) -> bool {
+        self.has(Scopes::MANAGE)
+    }
+
     /// Whether the caller has all of these scopes.
     pub fn has(&self, scopes: Scopes) -> bool {
         match self {

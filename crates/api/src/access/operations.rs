@@ -42,6 +42,8 @@ const WRITE: Access = Access::With(Scopes::ENDPOINTS_WRITE);
 const PAYLOAD: Access = Access::With(Scopes::PAYLOADS_READ);
 /// Whether a payload fulfils a condition or fits a signature says something about the payload.
 const MATCH: Access = Access::With(Scopes::ENDPOINTS_WRITE.and(Scopes::PAYLOADS_READ));
+/// Whoever chooses where events go can read them. A change of a URL is checked with the endpoint.
+const CREATE: Access = Access::With(Scopes::MANAGE);
 pub(crate) const PUBLISH: Access = Access::With(Scopes::EVENTS_PUBLISH);
 
 const ADD_FORM: &str = "/console/workspaces/{workspace}/endpoints/new";
@@ -84,7 +86,7 @@ pub const OPERATIONS: &[Operation] = &[
     of("GET", "/v1/workspaces/{workspace}/events", READ, Some(PayloadRead)),
     of("GET", "/v1/workspaces/{workspace}/events/{event}", READ, Some(PayloadRead)),
     of("GET", "/v1/workspaces/{workspace}/endpoints", READ, None),
-    of("POST", "/v1/workspaces/{workspace}/endpoints", WRITE, Some(EndpointCreated)),
+    of("POST", "/v1/workspaces/{workspace}/endpoints", CREATE, Some(EndpointCreated)),
     of("GET", "/v1/workspaces/{workspace}/endpoints/{endpoint}", READ, None),
     of("PATCH", "/v1/workspaces/{workspace}/endpoints/{endpoint}", WRITE, Some(EndpointChanged)),
     of("DELETE", "/v1/workspaces/{workspace}/endpoints/{endpoint}", WRITE, Some(EndpointDeleted)),
@@ -127,7 +129,8 @@ pub const OPERATIONS: &[Operation] = &[
     of("POST", "/console/workspaces/{workspace}/notices/{channel}/test", WRITE, Some(TestSent)),
     of("POST", "/console/workspaces/{workspace}/notices/addresses", WRITE, Some(WorkspaceChanged)),
     of("POST", "/console/workspaces/{workspace}/notices/addresses/{id}/remove", WRITE, Some(WorkspaceChanged)),
-    of("POST", ADD_FORM, WRITE, Some(EndpointCreated)),
+    of("GET", ADD_FORM, CREATE, None),
+    of("POST", ADD_FORM, CREATE, Some(EndpointCreated)),
     of("POST", "/console/workspaces/{workspace}/endpoints/check", WRITE, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/preview", WRITE, None),
     of("GET", "/console/workspaces/{workspace}/endpoints/{endpoint}/created", WRITE, None),
@@ -198,7 +201,7 @@ impl Operation {
                 forbidden("this token cannot change endpoints; use one that can", ProblemReason::ReadOnlyAccess)
             }
             (Access::With(scopes), _) => {
-                let names = scopes.names().collect::<Vec<_>>().join(" and ");
+                let names = scopes.names_lacked_by(caller).join(" and ");
                 forbidden(&format!("this token lacks the scope {names}"), ProblemReason::ScopeRequired)
             }
         }

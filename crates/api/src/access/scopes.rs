@@ -1,6 +1,6 @@
 //! What a workspace token may do in its workspace.
 
-use crate::{Code, Problem};
+use crate::{Caller, Code, Problem};
 
 /// A set of scopes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -17,14 +17,16 @@ pub(crate) const NAMES: [(&str, Scopes); 4] = [
 impl Scopes {
     /// See endpoints, their logs and the workspace's settings.
     pub const ENDPOINTS_READ: Self = Self(1);
-    /// Change endpoints and resend events. Includes [`Self::ENDPOINTS_READ`], because responses contain the endpoint.
+    /// Change endpoints, except for their URLs, and resend events. Includes [`Self::ENDPOINTS_READ`], because responses contain the endpoint.
     pub const ENDPOINTS_WRITE: Self = Self(1 | 2);
-    /// See the payloads of events.
+    /// See the payloads of events, and the responses of receivers.
     pub const PAYLOADS_READ: Self = Self(4);
     /// Publish events.
     pub const EVENTS_PUBLISH: Self = Self(8);
     /// What a read-only token may do.
     pub const READ_ONLY: Self = Self::ENDPOINTS_READ.and(Self::PAYLOADS_READ);
+    /// What a workspace token may do by default: everything but publishing. This includes choosing where events go.
+    pub const MANAGE: Self = Self::ENDPOINTS_WRITE.and(Self::PAYLOADS_READ);
     /// Everything in the workspace.
     pub const ALL: Self = Self(15);
 
@@ -47,9 +49,14 @@ impl Scopes {
 
     /// What whoever creates a token with these scopes may not expect.
     pub(crate) fn warnings(self) -> Vec<&'static str> {
-        let warning = "endpoints:write gives access to payloads even without payloads:read: its holder can add an endpoint \
-                       or change a URL, and have new events and all past ones that are kept sent there";
+        let warning = "without payloads:read, this token cannot create endpoints or change their URLs";
         if self.writes() && !self.include(Self::PAYLOADS_READ) { vec![warning] } else { Vec::new() }
+    }
+
+    /// The names of those that a caller does not have.
+    pub(crate) fn names_lacked_by(self, caller: &Caller) -> Vec<&'static str> {
+        let lacked = NAMES.into_iter().filter(|(_, scope)| self.include(*scope) && !caller.has(*scope));
+        lacked.map(|(name, _)| name).collect()
     }
 
     fn writes(self) -> bool {

@@ -77,7 +77,7 @@ pub struct CreatedToken {
     /// the scope `endpoints:read`. A `HEAD` request does not use the link up.
     #[schema(format = "uri-reference", required = true)]
     console_url: Option<String>,
-    /// Texts for people about access that the scopes do not suggest. Absent if there are none.
+    /// Texts for people about limits that the scopes do not suggest. Absent if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     warnings: Vec<&'static str>,
@@ -178,7 +178,7 @@ impl Service {
         let ttl_s = check_ttl(settings.ttl_seconds.unwrap_or(TTL_DEFAULT_S))?;
         let name = fields::text("name", settings.name, TOKEN_NAME_CHARS_MAX)?;
         let scopes = match (settings.scopes, settings.read_only.unwrap_or_default()) {
-            (None, false) => Scopes::ALL,
+            (None, false) => Scopes::MANAGE,
             (None, true) => Scopes::READ_ONLY,
             (Some(names), false) => Scopes::parse(&names)?,
             (Some(_), true) => {

@@ -66,7 +66,8 @@ enum Order {
         ("status" = Option<String>, Query, nullable = false, pattern = "^(enabled|disabled|paused)?$",
             description = "Only return endpoints with this status."),
         ("query" = Option<String>, Query, nullable = false,
-            description = "Search all endpoints for this id, or for URLs that contain this text."),
+            description = "Search all endpoints for this id, or for URLs that contain this text. Without the scope \
+                `endpoints:write`, it must be a part of the host, or the whole URL."),
     ),
     responses((status = 200, body = Page<FoundEndpoint>)),
 )]
@@ -94,7 +95,8 @@ pub async fn list(
     let omissions = service.omissions();
     let endpoints =
         service.find_endpoints(UrlAccess::of(&caller), params.get("query"), status, order, &omissions).await?;
-    let view = |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &service) };
+    let view =
+        |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &service, &caller) };
     let data = endpoints.into_iter().take(params.limit()?).map(view).collect();
     Ok(Json(Page { data, next_cursor: None, incomplete: omissions.is_incomplete() }))
 }
@@ -110,7 +112,9 @@ impl Service {
         omissions: &Omissions,
     ) -> Result<Vec<(WorkspaceId, Endpoint)>, Problem> {
         let found = match query {
-            Some(query) => omissions.take(self.store.find_readable_endpoints(query, PAGE_ROWS_MAX).await?),
+            Some(query) => {
+                omissions.take(self.store.find_readable_endpoints(query, access.searched_part(), PAGE_ROWS_MAX).await?)
+            }
             None => {
                 let overview = self.overview(PAGE_ROWS_MAX, omissions).await?;
                 match order {

@@ -6,13 +6,8 @@ use recadero_core::store::records::{Config, Endpoint};
 
 use crate::{Code, Problem, ProblemReason, Service};
 
-/// Refuses a masked URL, and what cannot be combined with a chat format.
+/// Refuses what cannot be combined with a chat format.
 pub(super) fn check(config: &Config) -> Result<(), Problem> {
-    // This is the mask in percent-encoding. A reader's export would otherwise replace a URL that works. The format does not
-    // matter, because the URL of a channel stays masked after a change to JSON.
-    if config.url.ends_with("/%E2%80%A6") {
-        return Err(Problem::with_field(Code::InvalidUrl, "url", "is masked; use the whole URL of the channel"));
-    }
     if config.format.is_json() {
         return Ok(());
     }
@@ -29,12 +24,7 @@ impl Service {
     /// The rate that is in force for an endpoint: its own, its workspace's or its chat service's.
     pub async fn rate_in_force(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Rate>, Problem> {
         let of_workspace = self.workspace(workspace).await?.record.rate;
-        if endpoint.config.format.is_json() {
-            return Ok(endpoint.config.rate_under(of_workspace));
-        }
-        // A service's rate can depend on the path of the URL, which may be masked in `endpoint`.
-        let stored = self.store.endpoint(workspace, &endpoint.id).await?.ok_or_else(Problem::no_endpoint)?;
-        Ok(stored.config.rate_under(of_workspace))
+        Ok(endpoint.config.rate_under(of_workspace))
     }
 
     /// Gives a chat endpoint without a language that of its workspace.

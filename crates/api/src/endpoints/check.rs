@@ -17,7 +17,7 @@ use utoipa::ToSchema;
 
 use super::import::external_id_taken;
 use super::requests::{Create, Patch};
-use super::settings::{Settings, Target};
+use super::settings::Settings;
 use crate::problem::FieldError;
 use crate::request::body::{self, Body, integer, null_as_default};
 use crate::request::path::WorkspacePath;
@@ -226,6 +226,7 @@ impl Service {
         let after = match before.cloned() {
             None => {
                 let create: Create = body::parse(json)?;
+                super::destination::authorize(caller)?;
                 create.import().authorize(caller)?;
                 warnings.extend(create.import().warnings());
                 ignores_plan = create.ignore_plan;
@@ -240,7 +241,7 @@ impl Service {
                 patch.import().authorize(caller)?;
                 warnings.extend(patch.import().warnings());
                 self.parse_patch(&patch)?;
-                Settings::apply(self, &mut config, &patch, Target::Stored, self.now_ms())?;
+                Settings::change(self, caller, &mut config, &patch, self.now_ms())?;
                 config
             }
         };

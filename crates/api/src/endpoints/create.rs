@@ -22,7 +22,7 @@ use crate::{Caller, Problem, Service, UrlAccess, audit, problem};
 
 /// Create an endpoint
 ///
-/// The response contains the signing secret of the endpoint.
+/// Needs the scopes `endpoints:write` and `payloads:read`. The response contains the signing secret of the endpoint.
 ///
 /// If the operator requires verified URLs, the receiver gets the event `endpoint.verification` now, and must return its
 /// `challenge`. Otherwise the endpoint stays disabled with the reason `unverified`, and `verification_error` says why.
@@ -67,9 +67,9 @@ pub async fn create(
     let (endpoint, unverified) = service.create_endpoint(&workspace, &key, create).await?;
     let prefix = crate::service::path_prefix(service.public_url.as_ref());
     let location = format!("{prefix}/v1/workspaces/{}/endpoints/{}", workspace.path_segment(), endpoint.id);
-    let mut created = EndpointView::with_secret(endpoint, &service);
+    let mut created = EndpointView::with_secret(endpoint, &service, &caller);
     created.body.add_warnings(&service.event_types, warnings);
-    created.body.verification_error = unverified.map(|problem| problem.sentence().to_owned());
+    created.body.verification_error = unverified.map(|problem| problem.for_caller(&caller).sentence().to_owned());
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], created))
 }
 

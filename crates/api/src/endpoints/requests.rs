@@ -134,6 +134,11 @@ macro_rules! requests {
             #[serde(default, deserialize_with = "not_null")]
             #[schema(schema_with = schemas::header_change)]
             pub headers: Option<Option<BTreeMap<String, Option<String>>>>,
+            /// Confirms that the endpoint's custom headers and `auth` go with it to a `url` with another scheme, host or port.
+            /// Without it, such a request must send each of them again, or remove it. Defaults to false.
+            #[serde(default, deserialize_with = "null_as_default")]
+            #[schema(nullable)]
+            pub move_credentials: bool,
             $(
                 $(#[$attribute])*
                 #[serde(default, deserialize_with = "not_null")]
@@ -152,6 +157,7 @@ macro_rules! requests {
                     description: Some(self.description.clone()),
                     lanes: Some(self.lanes),
                     headers: Some(Some(as_changes(&self.headers))),
+                    move_credentials: false,
                     $($name: (!self.$name.is_default()).then(|| <$type>::of(&self.$name)),)*
                 }
             }

@@ -57,7 +57,7 @@ pub async fn reveal_secret(
     }
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
     let export = if exports { Some(service.export(&at.workspace, &endpoint).await?) } else { None };
-    let mut revealed = EndpointView::with_secret(endpoint, &service);
+    let mut revealed = EndpointView::with_secret(endpoint, &service, &caller);
     revealed.body.export = export;
     Ok(revealed)
 }
@@ -96,13 +96,14 @@ pub async fn reveal_secret(
 )]
 pub async fn rotate_secret(
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     at: EndpointPath,
     known: IfMatch,
     Body(rotate): Body<Rotate>,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let overlap_hours = rotate.overlap_hours.unwrap_or(OVERLAP_HOURS);
     let endpoint = service.rotate_secret(&at.workspace, &at.endpoint, &known, overlap_hours).await?;
-    Ok(EndpointView::with_secret(endpoint, &service))
+    Ok(EndpointView::with_secret(endpoint, &service, &caller))
 }
 
 /// Finish a rotation
@@ -129,11 +130,12 @@ pub async fn rotate_secret(
 )]
 pub async fn finish_secret_rotation(
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     at: EndpointPath,
     known: IfMatch,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let endpoint = service.finish_secret_rotation(&at.workspace, &at.endpoint, &known).await?;
-    Ok(EndpointView::tagged(endpoint, &service))
+    Ok(EndpointView::tagged(endpoint, &service, &caller))
 }
 
 impl Service {

@@ -16,14 +16,15 @@ use recadero_core::store::records::Config;
 use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
 use recadero_core::webhook::sign::Secret;
 use serde::Serialize;
+use url::Url;
 
-use super::chat;
 use super::public_key::set_ed25519;
 use super::requests::{Patch, without_removals};
+use super::{chat, destination};
 use crate::request::fields;
 use crate::setup::batch::BatchChange;
 use crate::setup::{client_certificate, receiver_auth};
-use crate::{Code, Errors, Problem, ProblemReason, Service};
+use crate::{Caller, Code, Errors, Problem, ProblemReason, Service};
 
 /// The longest secret that the release of format 3 reads.
 const FORMAT_3_SECRET_BYTES_MAX: usize = 256;
@@ -69,6 +70,8 @@ impl Settings {
         let Patch {
             url, events, conditions, description, lanes, headers, auth, client_certificate, ed25519, rate, batch, recover,
             on_exhausted, success, timeout_seconds, format, locale, metadata, ed25519_key,
+            // This is no setting.
+            move_credentials: _,
             // The import sets these.
             external_id: _, secret: _, previous_secret: _, previous_secret_until: _, older_secrets: _,
         } = patch;
@@ -155,6 +158,25 @@ impl Settings {
         errors.finish()
     }
 
+    /// Applies a caller's patch to a stored endpoint.
+    pub fn change(
+        service: &Service,
+        caller: &Caller,
+        config: &mut Config,
+        patch: &Patch,
+        now_ms: u64,
+    ) -> Result<(), Problem> {
+        let before = config.clone();
+        let applied = Self::apply(service, config, patch, Target::Stored, now_ms);
+        if Url::parse(&config.url) != Url::parse(&before.url) {
+            destination::authorize(caller)?;
+        }
+        let mut errors = Errors::default();
+        errors.check(applied);
+        errors.check(destination::require_confirmation(patch, &before));
+        errors.finish()
+    }
+
     pub fn of(config: &Config) -> Self {
         #[rustfmt::skip]
         let Config {
@@ -162,7 +184,7 @@ impl Settings {
             on_exhausted, success, timeout_seconds, format, locale, metadata, external_id, secrets,
             // No patch sets these.
             version: _, past_urls: _, starts_disabled: _, has_restored_id: _, chat_until_version: _,
-            unverified: _, contact_key: _, created_ms: _, updated_ms: _,
+            unverified: _, contact_key: _, created_ms: _, updated_ms: _, unmasked: _,
         } = config;
         // The release of format 3 would neither route nor send the events.
         let wildcards = events.iter().filter(|it| wildcard_prefix(it.as_str()).is_some());

@@ -18,7 +18,6 @@ use super::Enabled;
 use super::export::Export;
 use super::health::{Health, HealthView};
 use super::lost::LostView;
-use crate::Service;
 use crate::document::schemas;
 use crate::history::attempts::AttemptView;
 use crate::request::conditional::Tagged;
@@ -26,6 +25,7 @@ use crate::setup::batch::BatchView;
 use crate::setup::client_certificate::CertificateView;
 use crate::setup::rate::RateView;
 use crate::setup::receiver_auth::AuthView;
+use crate::{Caller, Service};
 
 /// An endpoint.
 #[derive(Serialize, ToSchema)]
@@ -38,7 +38,7 @@ pub struct EndpointView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     external_id: Option<String>,
-    /// The URL that events are delivered to. The path of a chat channel is masked unless the token can change endpoints.
+    /// The URL that events are delivered to. Without the scope `endpoints:write`, it is masked after the host: `https://host/…`.
     url: String,
     /// `json` if the endpoint gets events as they are, or the chat service for which it gets messages: `slack`, `teams` or
     /// `discord`.
@@ -204,19 +204,19 @@ struct DroppedView {
 
 impl EndpointView {
     /// Shows an endpoint without its secret.
-    pub fn of(endpoint: Endpoint, service: &Service) -> Self {
+    pub fn of(endpoint: Endpoint, service: &Service, caller: &Caller) -> Self {
         let now_ms = service.now_ms();
         let (status, health) = (endpoint.status(), Health::of(&endpoint, service));
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
         let last_attempt =
-            endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, Some(&endpoint.config), &service.policy));
+            endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, &endpoint.config, &service.policy, caller));
         #[rustfmt::skip]
         let Config {
             external_id, url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate,
             batch, recover, on_exhausted, success, timeout_seconds, format, locale, metadata, created_ms, updated_ms,
             // These are secret or internal.
             version: _, past_urls: _, secrets: _, starts_disabled: _, has_restored_id: _, chat_until_version: _,
-            unverified: _, contact_key: _,
+            unverified: _, contact_key: _, unmasked: _,
         } = endpoint.config;
         Self {
             id: endpoint.id,
@@ -285,14 +285,14 @@ impl EndpointView {
     }
 
     /// Shows an endpoint with its newest secret, and with the `ETag` of its version.
-    pub fn with_secret(endpoint: Endpoint, service: &Service) -> Tagged<Self> {
+    pub fn with_secret(endpoint: Endpoint, service: &Service, caller: &Caller) -> Tagged<Self> {
         let version = endpoint.config.version;
         let secret = endpoint.config.secrets.newest().map(|secret| secret.text.clone());
-        Tagged { version, body: Self { secret, ..Self::of(endpoint, service) } }
+        Tagged { version, body: Self { secret, ..Self::of(endpoint, service, caller) } }
     }
 
     /// Shows an endpoint with the `ETag` of its version.
-    pub fn tagged(endpoint: Endpoint, service: &Service) -> Tagged<Self> {
-        Tagged { version: endpoint.config.version, body: Self::of(endpoint, service) }
+    pub fn tagged(endpoint: Endpoint, service: &Service, caller: &Caller) -> Tagged<Self> {
+        Tagged { version: endpoint.config.version, body: Self::of(endpoint, service, caller) }
     }
 }

@@ -13,7 +13,7 @@ use super::{EndpointView, NewUrl};
 use crate::request::body::Body;
 use crate::request::conditional::{IfMatch, Tagged};
 use crate::request::path::EndpointPath;
-use crate::{Caller, Problem, Service, UrlAccess, problem};
+use crate::{Caller, Problem, Service, UrlAccess, audit, problem};
 
 /// Update an endpoint
 ///
@@ -28,6 +28,9 @@ use crate::{Caller, Problem, Service, UrlAccess, problem};
 /// the events that already wait. It needs verification even if only its path or query differs; if that fails, the
 /// response is 422 `unverified_url`, and nothing is saved. The URL of an endpoint that is still `unverified` can be
 /// changed freely.
+///
+/// A new `url` needs the scope `payloads:read`. If its scheme, host or port differs, the request must send the custom headers
+/// and the secret of `auth` again, remove them, or have `move_credentials`.
 #[utoipa::path(
     patch,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}",
@@ -41,7 +44,8 @@ use crate::{Caller, Problem, Service, UrlAccess, problem};
     responses(
         (status = 200, body = EndpointView, headers(("ETag" = String))),
         (status = 409, description = "`conflict`: other requests changed the endpoint at the same time, or `lanes` was \
-            changed too often while events are waiting, or another endpoint has the `external_id`; \
+            changed too often while events are waiting, or another endpoint has the `external_id`, or credentials \
+            would move without `move_credentials`; \
             `limit_reached`: too many custom headers, or `timeout_seconds` is above the operator's maximum",
             body = problem::Body, content_type = "application/problem+json"),
         (status = 412, description = "`conflict`: the endpoint has changed since the version in `If-Match`",
@@ -57,8 +61,9 @@ pub async fn patch(
 ) -> Result<Tagged<EndpointView>, Problem> {
     patch.import().authorize(&caller)?;
     let warnings = patch.import().warnings();
-    let endpoint = service.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?;
-    let mut changed = EndpointView::tagged(endpoint, &service);
+    let endpoint = service.update_endpoint(&caller, &at.workspace, &at.endpoint, &known, patch).await;
+    let endpoint = endpoint.map_err(|problem| problem.for_caller(&caller))?;
+    let mut changed = EndpointView::tagged(endpoint, &service, &caller);
     changed.body.add_warnings(&service.event_types, warnings);
     Ok(changed)
 }
@@ -81,6 +86,7 @@ impl Service {
     /// Updates the configuration of an endpoint.
     pub async fn update_endpoint(
         &self,
+        caller: &Caller,
         workspace: &WorkspaceId,
         id: &EndpointId,
         known: &IfMatch,
@@ -89,7 +95,11 @@ impl Service {
         let parsed = self.parse_patch(&patch)?;
         self.require_event_types(workspace, Some(id), &parsed.events).await?;
         let new_url = if patch.import().fields().is_empty() { NewUrl::Challenged } else { NewUrl::Trusted };
-        let edit = |config: &mut Config, now_ms| Settings::apply(self, config, &patch, Target::Stored, now_ms);
+        let edit = |config: &mut Config, now_ms| {
+            let moves_credentials = patch.moving_credentials(config).is_some();
+            audit::describe(|details| details.moves_credentials = moves_credentials);
+            Settings::change(self, caller, config, &patch, now_ms)
+        };
         self.update_config_with(workspace, id, known, new_url, edit).await?;
         // Read again, because the change can affect the endpoint's health.
         self.endpoint_for(UrlAccess::WHOLE, workspace, id).await

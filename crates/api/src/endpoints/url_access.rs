@@ -1,4 +1,4 @@
-//! Keeps the URL of a chat channel, which is its password, from those who may only read.
+//! Keeps the path and query of a URL from those who may only read. Automation tools and chat services put their keys there.
 //!
 //! - The service masks the URL of each endpoint that it reads, unless it is given a [`UrlAccess`] that allows more. That is an
 //!   argument, so it does not matter on which task the code runs.
@@ -9,13 +9,13 @@ use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use recadero_core::ids::{EndpointId, WorkspaceId};
-use recadero_core::store::records::{Config, Endpoint, PutResult};
+use recadero_core::store::records::{Config, Endpoint, PutResult, UrlPart};
 use recadero_core::store::{self, Store};
 
 use super::create::Create;
 use crate::{Caller, Problem, Service};
 
-/// Whether somebody sees the URLs of channels. Other crates can only get that right from a [`Caller`]:
+/// Whether somebody sees whole URLs. Other crates can only get that right from a [`Caller`]:
 ///
 /// ```compile_fail,E0624
 /// let _ = recadero_api::UrlAccess::WHOLE;
@@ -32,16 +32,21 @@ impl UrlAccess {
     /// For the library's methods, and for operations that send to the URL or that only writers can use.
     pub(crate) const WHOLE: Self = Self { sees_whole: true };
 
-    /// Whoever can change a URL may see it.
+    /// Whoever can change an endpoint may see its URL.
     pub fn of(caller: &Caller) -> Self {
         Self { sees_whole: caller.may_write() }
+    }
+
+    /// How much of the URLs a search may look into.
+    pub fn searched_part(self) -> UrlPart {
+        if self.sees_whole { UrlPart::Whole } else { UrlPart::Origin }
     }
 
     /// Masks what this access does not allow.
     pub(super) fn mask(self, endpoints: &mut [Endpoint]) {
         if !self.sees_whole {
             for endpoint in endpoints {
-                endpoint.config.mask_channel_urls();
+                endpoint.config.mask_urls();
             }
         }
     }

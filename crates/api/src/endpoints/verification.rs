@@ -49,11 +49,11 @@ impl Service {
         let confirmed =
             challenge::send_with(endpoints, success, lane, endpoint.clone(), self.clock.unix(), begin_by).await;
         confirmed.map_err(|postponed| not_sent(postponed, timeout))?.map_err(|unconfirmed| {
-            let Unconfirmed { failure, status, detail } = unconfirmed;
+            let Unconfirmed { failure, status, detail, body } = unconfirmed;
             let sentence = format!("the receiver did not return the challenge: {detail}");
             let cause = failure.map(|reason| FailureCause { reason, status });
             let reason = ProblemReason::UnverifiedUrl { cause, timeout };
-            Problem::with_field(Code::UnverifiedUrl, "url", sentence).with_reason(reason)
+            Problem::with_field(Code::UnverifiedUrl, "url", sentence).with_reason(reason).with_response(body)
         })
     }
 }

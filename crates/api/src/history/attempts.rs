@@ -6,15 +6,16 @@ mod filter;
 
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::State;
+use axum::{Extension, Json};
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::clock::rfc3339;
 use recadero_core::failures::recent_failures;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::journal::Gap;
-use recadero_core::store::records::{Attempt, Config, Consequence};
+use recadero_core::store::records::{Attempt, AttemptRow, Config, Consequence, ShownResponse};
 use recadero_history::Extent;
 pub use recadero_history::{Filter, StatusFilter};
 use recadero_texts::{Explanation, Locale};
@@ -24,7 +25,7 @@ use utoipa::ToSchema;
 pub use self::filter::{FILTER_PARAMS, OUTCOMES, time_span};
 use crate::request::page::{PageParams, Params, TimeSpanParams, encode_cursor};
 use crate::request::path::EndpointPath;
-use crate::{Problem, Service};
+use crate::{Caller, Problem, Service, UrlAccess};
 
 /// An attempt to deliver an event, or an event that was skipped.
 ///
@@ -59,11 +60,16 @@ pub struct AttemptView {
     pub reason: Option<&'static str>,
     /// The first KiB of the response body. For a failed attempt without a response body, this is the `detail`. Text is
     /// decompressed and decoded, and loses control characters other than line breaks. Other data is described by its
-    /// type and size.
+    /// type and size. Credentials and signatures are masked with `…`, and so are URLs without the scope `endpoints:write`.
     pub response_excerpt: String,
     /// The headers of the response if a failed attempt or a test had a status other than 200, or if they show a bot
     /// filter or a redirect: one per line, without cookies, up to 1 KiB.
     pub response_headers: String,
+    /// Present and true if the response is left out, because the token lacks the scope `payloads:read`. Of its headers, only
+    /// the host in `location` is shown then.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub response_hidden: bool,
     /// A remark by Recadero on how the attempt was made or ended, in one line. Null if there is none.
     pub detail: Option<String>,
     /// Whether the request was sent a second time, on a new connection, because a reused connection closed before the
@@ -112,11 +118,23 @@ pub struct ExplanationView {
 }
 
 impl AttemptView {
-    /// Shows a row of the log. Its explanation is more exact with the endpoint's configuration.
-    pub fn new(attempt: Attempt, config: Option<&Config>, policy: &Policy) -> Self {
+    /// Shows a row of the log to a caller. The configuration is as that caller may see it.
+    pub fn new(attempt: Attempt, config: &Config, policy: &Policy, caller: &Caller) -> Self {
+        let explanation = Explanation::of_failure(Locale::En, &attempt.row, Some(config), policy);
+        let response = config.shown_response(&attempt.row, caller.may_read_payloads());
+        Self::of(attempt, response, explanation)
+    }
+
+    /// A row as it is stored, for the operator. It has no explanation, which depends on the endpoint's settings.
+    pub fn stored(attempt: Attempt) -> Self {
+        let AttemptRow { excerpt: body, response_headers: headers, .. } = attempt.row.clone();
+        Self::of(attempt, ShownResponse { body, headers, is_hidden: false }, None)
+    }
+
+    fn of(attempt: Attempt, response: ShownResponse, explanation: Option<Explanation>) -> Self {
         let consequence = attempt.consequence().filter(|it| *it != Consequence::Retry).map(Consequence::as_str);
         let (test, row) = (attempt.is_test(), attempt.row);
-        let explanation = Explanation::of_failure(Locale::En, &row, config, policy);
+        let failed_without_body = matches!(row.outcome, Outcome::Failed(_)) && row.excerpt.is_empty();
         Self {
             test,
             consequence,
@@ -124,7 +142,8 @@ impl AttemptView {
             batch_events: row.batch.map(|batch| batch.events),
             split: row.is_split(),
             explanation: explanation.map(|Explanation { what, cause, action }| ExplanationView { what, cause, action }),
-            response_excerpt: row.response().to_owned(),
+            response_excerpt: if failed_without_body { row.detail.clone() } else { response.body },
+            response_hidden: response.is_hidden,
             event_id: row.event_id,
             event_type: row.event_type,
             sequence: Some(attempt.seq).filter(|seq| *seq > 0),
@@ -135,7 +154,7 @@ impl AttemptView {
             status: row.status,
             reason: row.outcome.reason(),
             detail: Some(row.detail).filter(|detail| !detail.is_empty()),
-            response_headers: row.response_headers,
+            response_headers: response.headers,
             reconnected: row.reconnected,
             dns_ms: row.connect_times.dns_ms,
             tcp_ms: row.connect_times.tcp_ms,
@@ -272,19 +291,24 @@ impl ReachView {
 )]
 pub async fn list(
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     at: EndpointPath,
     params: Params,
 ) -> Result<Json<AttemptPage>, Problem> {
     params.allow_only(&[&["limit", "cursor"], &FILTER_PARAMS[..]].concat())?;
     let limit = params.limit()?;
     let before = params.cursor(|text| text.parse().ok())?;
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
     let filter = filter::read_filter(&params, &service.event_types, &endpoint.config)?;
     let history = service.history(&at.workspace);
     let part = history.attempts(&endpoint, &filter, before, limit).await?;
     let (reach, archive) = history.reach(&endpoint).await?;
     Ok(Json(AttemptPage {
-        data: part.rows.into_iter().map(|row| AttemptView::new(row, Some(&endpoint.config), &service.policy)).collect(),
+        data: part
+            .rows
+            .into_iter()
+            .map(|row| AttemptView::new(row, &endpoint.config, &service.policy, &caller))
+            .collect(),
         next_cursor: part.next.map(|number| encode_cursor(&number.to_string())),
         reach: ReachView::new(reach, archive),
         incomplete: part.missing.is_incomplete(),

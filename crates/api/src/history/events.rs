@@ -215,7 +215,7 @@ impl Service {
             headers,
             attempts: attempts
                 .into_iter()
-                .map(|attempt| AttemptView::new(attempt, Some(&config), &self.policy))
+                .map(|attempt| AttemptView::new(attempt, &config, &self.policy, caller))
                 .collect(),
         })
     }

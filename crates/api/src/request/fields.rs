@@ -7,6 +7,7 @@ use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::EventType;
 use recadero_core::parsing::input::typed::{self, clean};
 use recadero_core::parsing::mail_address::is_mail_address;
+use recadero_core::parsing::masking::is_masked;
 use recadero_core::routing::conditions::{Conditions, PATTERN_BYTES_MAX, Pattern, PatternError, PatternJson};
 use recadero_core::routing::no_effect;
 use recadero_core::settings::pace::Rate;
@@ -106,6 +107,11 @@ pub fn url_in(field: &str, guard: &Guard, text: &str) -> Result<String, Problem>
         Problem::with_field(Code::InvalidUrl, field, &problem).with_reason(ProblemReason::InvalidUrl(problem))
     };
     let url = guard.check_url(text).map_err(invalid_url)?;
+    // A reader's export would otherwise replace a URL that works.
+    if is_masked(&url) {
+        let sentence = "is masked; use the whole URL, which a token with the scope endpoints:write can read";
+        return Err(Problem::with_field(Code::InvalidUrl, field, sentence).with_reason(ProblemReason::MaskedUrl));
+    }
     let normal = String::from(url);
     Ok(if normal.strip_suffix('/') == Some(text) { text.to_owned() } else { normal })
 }

@@ -113,6 +113,14 @@ impl AuthChange {
         Self(Credentials::OAuth2 { token_url, client_id, client_secret, scope, params, client_auth })
     }
 
+    /// Whether it has a password or a client secret, so that the current one does not stay.
+    pub(crate) fn has_secret(&self) -> bool {
+        match &self.0 {
+            Credentials::Basic { password, .. } => password.is_some(),
+            Credentials::OAuth2 { client_secret, .. } => client_secret.is_some(),
+        }
+    }
+
     /// The same with an empty client secret in place of none, so that it does not stand for the current one.
     #[must_use]
     pub fn with_every_secret(mut self) -> Self {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Json;
 use axum::extract::State;
+use axum::{Extension, Json};
 use bytes::Bytes;
 use recadero_core::attempts::attempt::Postponed;
 use recadero_core::events::event_types::Description;
@@ -23,7 +23,7 @@ use crate::document::schemas;
 use crate::history::attempts::AttemptView;
 use crate::request::body::Body;
 use crate::request::path::EndpointPath;
-use crate::{Code, Problem, ProblemReason, Service, UrlAccess, problem};
+use crate::{Caller, Code, Problem, ProblemReason, Service, UrlAccess, problem};
 
 /// The maximum number of test events in progress at once. More are refused, so that endpoints that hang cannot use up
 /// the API's permits.
@@ -68,13 +68,13 @@ pub struct TestEvent {
 )]
 pub async fn send(
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     at: EndpointPath,
     Body(test_event): Body<TestEvent>,
 ) -> Result<Json<AttemptView>, Problem> {
-    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await;
+    let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
     let (_, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &test_event.event_type, None).await?;
-    let config = endpoint.ok().map(|endpoint| endpoint.config);
-    Ok(Json(AttemptView::new(attempt, config.as_ref(), &service.policy)))
+    Ok(Json(AttemptView::new(attempt, &endpoint.config, &service.policy, &caller)))
 }
 
 /// A sample that a user has edited.

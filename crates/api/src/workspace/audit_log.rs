@@ -39,7 +39,7 @@ pub struct AuditView {
     /// The event that it was done to.
     #[schema(value_type = Option<String>)]
     event: Option<EventId>,
-    /// The names of the fields that were changed.
+    /// The names of the fields that were changed. `move_credentials` says that credentials went to a URL with another origin.
     fields: Vec<String>,
     /// The name of the token that was created.
     token: Option<String>,

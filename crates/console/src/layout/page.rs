@@ -6,7 +6,6 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use recadero_api::access::scopes::Scopes;
 use recadero_api::console::console_session::Session;
 use recadero_api::{Caller, Problem, Service, UrlAccess, WorkspaceState};
 use recadero_core::ids::WorkspaceId;
@@ -120,13 +119,18 @@ impl Page {
         self.context.session.as_ref().is_some_and(|session| session.access().may_write())
     }
 
-    /// Whether the user sees the URLs of chat channels.
+    /// Whether the user sees whole URLs.
     pub fn url_access(&self) -> UrlAccess {
         self.context.session.as_ref().map_or(UrlAccess::MASKED, |session| UrlAccess::of(session.access()))
     }
 
     pub fn may_read_payloads(&self) -> bool {
-        self.context.session.as_ref().is_some_and(|session| session.access().has(Scopes::PAYLOADS_READ))
+        self.context.session.as_ref().is_some_and(|session| session.access().may_read_payloads())
+    }
+
+    /// Whether the user may add webhooks and change their URLs.
+    pub fn may_choose_urls(&self) -> bool {
+        self.context.session.as_ref().is_some_and(|session| session.access().may_choose_urls())
     }
 
     /// Refuses a page that only makes sense with write access.

@@ -89,7 +89,14 @@ async fn search(
     }
     let is_first_step = after.is_none();
     let found = match SearchText::new(&query) {
-        Some(text) => service.search(&Search { after, ..Search::new(text, RESULTS_MAX) }, &omissions).await?,
+        Some(text) => {
+            service
+                .search(
+                    &Search { after, url_part: page.url_access().searched_part(), ..Search::new(text, RESULTS_MAX) },
+                    &omissions,
+                )
+                .await?
+        }
         None => Found::default(),
     };
     let mut events = Vec::new();

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
+use axum::{Extension, Router};
 use recadero_api::endpoints::update::Patch;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::{Code, Problem, ProblemReason, Service, audit};
+use recadero_api::{Caller, Code, Problem, ProblemReason, Service, audit};
 
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
@@ -25,6 +25,7 @@ async fn accept(
     page: Page,
     at: EndpointPath,
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     form: FormData,
 ) -> Result<Response, Problem> {
     let config = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
@@ -35,7 +36,7 @@ async fn accept(
     } else {
         let rule = current.with(status).ok_or_else(invalid_statuses)?;
         let patch = Patch { success: Some(Some(rule)), ..Patch::default() };
-        service.update_endpoint(&at.workspace, &at.endpoint, &IfMatch::version(config.version), patch).await?;
+        service.update_endpoint(&caller, &at.workspace, &at.endpoint, &IfMatch::version(config.version), patch).await?;
     }
     Ok(Flash::success((page.texts.repair.accepted)(status)).redirect(&page, &endpoint_path(&at)))
 }

@@ -19,7 +19,7 @@ use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::serve::changes::Change;
-use recadero_api::{Code, Errors, Problem, ProblemReason, Service};
+use recadero_api::{Caller, Code, Errors, Problem, ProblemReason, Service};
 use recadero_core::advice::known_answers::is_unsupported_chat;
 use recadero_core::advice::next_step::NextStep;
 use recadero_core::ids::{EndpointId, WorkspaceId};
@@ -34,6 +34,7 @@ use uuid::Uuid;
 use self::conditions::ConditionForm;
 use self::errors::FormErrors;
 use self::fields::Fields;
+use self::moving::{Answer, Question};
 use self::refusal::Refusal;
 use self::suggestions::Suggestions;
 use super::after_last_attempt::AfterLastAttempt;
@@ -42,7 +43,7 @@ use super::client_certificate::CertificateFields;
 use super::local_url::{self, LocalUrl};
 use super::new_endpoint;
 use super::receiver_auth::AuthFields;
-use crate::access::form::Submission;
+use crate::access::form::{FormData, Submission};
 use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show, show_as};
 use crate::layout::problem::{self, explain};
@@ -57,6 +58,7 @@ pub mod conditions;
 mod errors;
 mod fields;
 mod merge;
+mod moving;
 mod refusal;
 mod suggestions;
 
@@ -92,6 +94,7 @@ struct Form {
     /// Where the options of a type are loaded from, if the catalogue is long.
     options: String,
     local: Option<LocalUrl>,
+    moving: Option<Question>,
     /// The workspace's plan, which may lack some event types.
     plan: String,
     lanes_max: u16,
@@ -109,6 +112,10 @@ struct Form {
 }
 
 impl Form {
+    fn why_url_is_fixed(&self) -> String {
+        (self.texts.problems.problem)(&ProblemReason::UrlNeedsPayloads)
+    }
+
     /// Whether a type has a condition, so that the form must have its fields. A missing field removes a condition.
     fn has_condition(&self, choice: &Choice) -> bool {
         self.fields.conditions.get(&choice.event_type).is_some_and(|condition| !condition.is_empty())
@@ -180,7 +187,6 @@ async fn show_empty(
     WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
 ) -> Result<Response, Problem> {
-    page.require_write()?;
     service.require_plan(&workspace).await?;
     let page = page.in_workspace(&service, &workspace).await?;
     let conditions = ConditionForm::of(&service.event_types, &Conditions::default());
@@ -267,6 +273,7 @@ async fn edit(
     page: Page,
     at: EndpointPath,
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     Extension(change): Extension<Change>,
     Submission { form, is_of_other_session }: Submission,
 ) -> Result<Response, Problem> {
@@ -279,7 +286,7 @@ async fn edit(
     let mut is_overtaken = version != current.version;
     let mut problem = None;
     if !is_of_other_session && !is_overtaken {
-        match save(&service, &change, &at, &fields, version).await {
+        match save(&service, &caller, &change, &at, &fields, &current).await {
             Ok(()) if still_needs_other_url(&service, &page, &at).await => {
                 let test = format!("{}/test", endpoint_path(&at));
                 return Ok(Flash::warning(page.texts.repair.same_url).redirect(&page, &test));
@@ -308,20 +315,28 @@ async fn edit(
     show_edit_form(&service, page, (&at, &back), fields, &current, refusal).await
 }
 
-/// Changes an endpoint, if it still has this version.
+/// Changes an endpoint, if it still has this configuration.
 async fn save(
     service: &Service,
+    caller: &Caller,
     change: &Change,
     at: &EndpointPath,
     fields: &Fields,
-    version: u64,
+    current: &Config,
 ) -> Result<(), Problem> {
     let mut errors = Errors::default();
     errors.check(local_url::check_name(service, &fields.url));
-    let patch = fields.to_patch(can_recover(service), &mut errors);
+    let mut patch = fields.to_patch(can_recover(service), &mut errors);
+    if fields.move_answer == Some(Answer::Remove)
+        && let Some(credentials) = patch.moving_credentials(current)
+    {
+        patch.remove_credentials(credentials);
+    }
     errors.finish().map_err(|problem| with_errors_of(problem, service.parse_patch(&patch)))?;
-    let known = IfMatch::version(version);
-    change.make(service, &at.workspace, service.update_endpoint(&at.workspace, &at.endpoint, &known, patch)).await?;
+    let known = IfMatch::version(current.version);
+    change
+        .make(service, &at.workspace, service.update_endpoint(caller, &at.workspace, &at.endpoint, &known, patch))
+        .await?;
     Ok(())
 }
 
@@ -350,6 +365,9 @@ async fn check_url(
     if let Some(local) = LocalUrl::find(&service, page.texts, &workspace, url).await? {
         return Ok(show(&local));
     }
+    if let Some(question) = moving_question(&service, &page, &workspace, &form).await {
+        return Ok(show(&question));
+    }
     let (class, text) = match recadero_api::request::fields::url(&service.guard, url) {
         _ if url.is_empty() => ("hint", String::new()),
         Ok(_) if is_unsupported_chat(url) => ("field-error", page.texts.chat.unsupported.to_owned()),
@@ -360,6 +378,16 @@ async fn check_url(
         Err(problem) => ("field-error", explain(page.texts, &problem).text),
     };
     Ok(show(&UrlCheck { class, text }))
+}
+
+/// The question for a form that edits a webhook, if its URL is valid.
+async fn moving_question(service: &Service, page: &Page, workspace: &WorkspaceId, form: &FormData) -> Option<Question> {
+    let id = Some(form.get("endpoint")).filter(|id| !id.is_empty()).map(EndpointId::trusted)?;
+    recadero_api::request::fields::url(&service.guard, form.get("url")).ok()?;
+    let current = service.endpoint_for(page.url_access(), workspace, &id).await.ok()?.config;
+    // An earlier answer was about another URL.
+    let fields = Fields { move_answer: None, ..Fields::from_form(&service.event_types, form) };
+    Question::of(page.texts, &fields, &current)
 }
 
 async fn show_options(
@@ -401,7 +429,7 @@ async fn show_add_form(
     let cancel = format!("{}/workspaces/{workspace}", page.base());
     let action = format!("{cancel}/endpoints/new");
     let key = FormKey::Idempotency(idempotency_key);
-    show_form(service, page, workspace, title, (action, cancel), key, fields, refusal).await
+    show_form(service, page, workspace, title, (action, cancel), key, fields, None, refusal).await
 }
 
 async fn show_edit_form(
@@ -417,7 +445,8 @@ async fn show_edit_form(
     let (action, cancel) = (format!("{path}/edit"), format!("{}{back}", page.base()));
     let digests = merge::digests(&service.event_types, &Fields::from_config(&service.event_types, current));
     let key = FormKey::Version { endpoint: at.endpoint.clone(), version: current.version, digests };
-    show_form(service, page, &at.workspace, title, (action, cancel), key, fields, refusal).await
+    let moving = Question::of(page.texts, &fields, current);
+    show_form(service, page, &at.workspace, title, (action, cancel), key, fields, moving, refusal).await
 }
 
 #[allow(clippy::too_many_arguments)]
@@ -429,6 +458,7 @@ async fn show_form(
     (action, cancel): (String, String),
     key: FormKey,
     fields: Fields,
+    moving: Option<Question>,
     refusal: Refusal,
 ) -> Result<Response, Problem> {
     let plan = service.plan(workspace).await?;
@@ -478,6 +508,7 @@ async fn show_form(
         is_long_catalogue,
         options: format!("{}/workspaces/{workspace}/endpoints/options", page.base()),
         local: LocalUrl::find(service, texts, workspace, &fields.url).await?,
+        moving,
         plan,
         lanes_max: LANES_MAX,
         headers_max: CUSTOM_HEADERS_MAX,

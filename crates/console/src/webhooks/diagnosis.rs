@@ -83,7 +83,7 @@ impl Diagnosis {
             Some(NextStep::Test) if cause.needs_repair() => {
                 let is_changed = advice.state.has_changed;
                 self.action = Some(if is_changed { format!("{action} {}", texts.changed) } else { action });
-                self.link = page.may_write().then(|| (texts.change_url.to_owned(), format!("{path}/edit#url")));
+                self.link = page.may_choose_urls().then(|| (texts.change_url.to_owned(), format!("{path}/edit#url")));
             }
             _ => self.action = Some(action),
         }

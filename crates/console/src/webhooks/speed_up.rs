@@ -4,15 +4,15 @@
 use std::sync::Arc;
 
 use askama::Template;
-use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use axum::{Extension, Router};
 use recadero_api::endpoints::lag::{Lag, about};
 use recadero_api::endpoints::update::Patch;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::{Problem, Service};
+use recadero_api::{Caller, Problem, Service};
 use recadero_core::clock::millis;
 use recadero_core::reporting::remedies::{Obstacle, Remedy};
 
@@ -120,13 +120,14 @@ async fn set_lanes(
     page: Page,
     at: EndpointPath,
     State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
     form: FormData,
 ) -> Result<Response, Problem> {
     // What is not a number becomes 0, which the service refuses.
     let lanes = form.get("lanes").parse().unwrap_or(0);
     let version = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config.version;
     let patch = Patch { lanes: Some(lanes), ..Patch::default() };
-    service.update_endpoint(&at.workspace, &at.endpoint, &IfMatch::version(version), patch).await?;
+    service.update_endpoint(&caller, &at.workspace, &at.endpoint, &IfMatch::version(version), patch).await?;
     Ok(Flash::success((page.texts.speed_up.lanes_set)(lanes)).redirect(&page, &endpoint_path(&at)))
 }
 

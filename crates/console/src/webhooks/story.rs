@@ -71,6 +71,8 @@ struct Failure {
     label: String,
     /// What the receiver wrote, or what the log says about an attempt without a response.
     text: String,
+    /// Whether the user may not read the response.
+    is_hidden: bool,
     /// The page of the attempt.
     path: String,
 }
@@ -311,14 +313,16 @@ impl Failure {
         let (attempt, _) = advice.latest.as_ref()?;
         let row = &attempt.row;
         let Outcome::Failed(_) = row.outcome else { return None };
-        let text = match (row.status, location(&row.response_headers)) {
+        let response = endpoint.config.shown_response(row, page.may_read_payloads());
+        let text = match (row.status, location(&response.headers)) {
             (None, _) => (page.texts.remarks)(&row.remarks, &row.detail),
             (Some(_), Some(target)) if advice.next_step() == Some(NextStep::ChangeUrl) => format!("Location: {target}"),
-            (Some(_), _) => row.excerpt.clone(),
+            (Some(_), _) => response.body,
         };
         Some(Self {
             label: result::label(page.texts, row, endpoint.config.timeout_under(&service.policy)),
             text: body::format_text(text.trim()).text,
+            is_hidden: response.is_hidden,
             path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), attempt.number),
         })
     }

@@ -5,6 +5,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_core::parsing::masking::is_masked;
 use recadero_core::store::records::Config;
 use url::Url;
 
@@ -65,7 +66,7 @@ fn split_url(text: &str) -> (String, String) {
     let Some(host) = url.host_str() else { return (text.to_owned(), String::new()) };
     let host = url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
     let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
-    let path = format!("{}{query}", url.path());
+    let path = if is_masked(&url) { "/…".to_owned() } else { format!("{}{query}", url.path()) };
     (host, if path == "/" { String::new() } else { path })
 }
 
@@ -94,6 +95,7 @@ mod tests {
             ("https://r.example/", "r.example", ""),
             ("https://r.example/hook?a=1", "r.example", "/hook?a=1"),
             ("http://127.0.0.1:8080/fine", "127.0.0.1:8080", "/fine"),
+            ("https://r.example/…", "r.example", "/…"),
             ("https://[2001:db8::1]/a", "[2001:db8::1]", "/a"),
         ] {
             assert_eq!(split_url(url), (host.to_owned(), path.to_owned()));

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::egress::Reach;
 use super::remark::Remark;
 use crate::names;
+use crate::parsing::masking::Mask;
 use crate::settings::subscription::SkipReason;
 pub use crate::settings::success::SuccessRule;
 
@@ -177,6 +178,14 @@ impl FinishedAttempt {
             AttemptResult::Response { excerpt, .. } => excerpt,
             AttemptResult::Failed { .. } => "",
         }
+    }
+
+    /// Masks secrets in the body and the headers of the response.
+    pub fn mask(&mut self, secrets: &Mask) {
+        if let AttemptResult::Response { excerpt, .. } = &mut self.result {
+            *excerpt = secrets.apply(excerpt);
+        }
+        self.response_headers = secrets.apply(&self.response_headers);
     }
 
     /// One line with the failure, if any, followed by remarks about the connection. It can be empty.

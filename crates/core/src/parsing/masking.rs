@@ -1,17 +1,20 @@
-//! Keeps the path and the query of an endpoint's URL out of notices, and those of a chat channel from readers.
+//! Keeps credentials, and the path and query of an endpoint's URL, out of texts that others read.
 //!
-//! At most automation and chat services, whoever knows the URL can send to it. Notices are forwarded, and read in shared
-//! channels. Error pages and redirects often repeat the URL, in whole or in part, and in any encoding.
+//! At most automation and chat services, whoever knows the URL can send to it. Error pages and redirects often repeat the
+//! request, in whole or in part, and in any encoding.
 
-use std::cmp::Reverse;
+mod mask;
+mod unescaped;
 
 use percent_encoding::percent_decode_str;
 use url::{Position, Url};
 
+pub use self::mask::Mask;
+
 const MASK: &str = "…";
 
-/// Shorter parts of a URL keep no secret, and occur in many words.
-const PART_BYTES_MIN: usize = 4;
+/// The mask as a part of a URL that was parsed.
+const ENCODED_MASK: &str = "%E2%80%A6";
 
 /// Masks everything after the host in each URL of a text.
 pub fn mask_urls(text: &str) -> String {
@@ -36,6 +39,11 @@ pub fn masked_url(url: &Url) -> String {
     format!("{}/{mask}", url.origin().ascii_serialization())
 }
 
+/// Whether a URL is one that [`mask_urls`] has masked.
+pub fn is_masked(url: &Url) -> bool {
+    url.path().strip_prefix('/') == Some(ENCODED_MASK)
+}
+
 /// Masks the URLs in a response from this URL, and the parts of its path and query wherever they occur.
 pub fn mask_response(response: &str, url: &Url) -> String {
     let encoded = &url[Position::BeforePath..];
@@ -46,9 +54,37 @@ pub fn mask_response(response: &str, url: &Url) -> String {
         // No escaping changes letters and digits.
         parts.extend(form.split(|c: char| !c.is_ascii_alphanumeric()));
     }
-    // The notice shows these words anyway.
+    // Everybody sees these words anyway.
     let shown = format!("webhooks {}", url.host_str().unwrap_or_default());
-    parts.retain(|part| part.len() >= PART_BYTES_MIN && !shown.contains(part));
-    parts.sort_by_key(|part| Reverse(part.len()));
-    parts.into_iter().fold(mask_urls(response), |text, part| text.replace(part, MASK))
+    let mut mask = Mask::default();
+    for part in parts.into_iter().filter(|part| !shown.contains(part)) {
+        mask.add(part);
+    }
+    mask.apply(&mask_urls(response))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_response_shows_nothing_of_the_path_and_the_query() {
+        let url = Url::parse("https://hooks.example.com/hooks/T0KEN/s3cr3t-a%C3%B1o?key=sw0rdfish").unwrap();
+        for (response, shown) in [
+            ("Cannot POST /hooks/T0KEN/s3cr3t-a%C3%B1o", "Cannot POST /…"),
+            ("The webhook \"s3cr3t-año\" is not registered", "The webhook \"…\" is not registered"),
+            ("Wrong key sw0rd", "Wrong key …"),
+            ("Moved to https://new.example/0ther for good", "Moved to https://new.example/… for good"),
+            ("hooks.example.com has no address", "hooks.example.com has no address"),
+        ] {
+            assert_eq!(mask_response(response, &url), shown);
+        }
+        for response in [
+            r#"{"path":"\/hooks\/T0KEN\/s3cr3t-a\u00f1o"}"#,
+            "See /login?next=%2Fhooks%2FT0KEN%2Fs3cr3t%3Fkey%3Dsw0rdfish",
+        ] {
+            let shown = mask_response(response, &url);
+            assert!(!["T0KEN", "s3cr3t", "sw0rd"].iter().any(|secret| shown.contains(secret)), "{shown}");
+        }
+    }
 }

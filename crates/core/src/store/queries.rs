@@ -21,7 +21,7 @@ use super::queue_place::LocatedEvent;
 use super::queued_event::QueuedEvent;
 #[cfg(doc)]
 use super::records::AttemptRow;
-use super::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
+use super::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, UrlPart, Workspace};
 use super::retrying_lane::RetryingLane;
 use super::scans::{Lookup, Matches, Scope};
 use super::search::{Found, Search};
@@ -60,14 +60,13 @@ pub trait QueryStore: Send + Sync {
     /// reads the configurations of all endpoints.
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>>;
 
-    /// Like [`Self::find_endpoints`], but skips the parts of the store that fail.
+    /// Like [`Self::find_endpoints`], but looks only into this part of the URLs, and skips the parts of the store that fail.
     async fn find_readable_endpoints(
         &self,
         text: &str,
+        url_part: UrlPart,
         limit: usize,
-    ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
-        self.find_endpoints(text, limit).await.map(Readable::complete)
-    }
+    ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>>;
 
     /// Runs one step of a [search](super::search) through the workspaces that were set or have endpoints. The default
     /// is for a store that has no search, and refuses.

@@ -2,6 +2,7 @@
 
 mod causes;
 mod chat;
+mod secrecy;
 #[cfg(any(test, feature = "testing"))]
 mod testing;
 
@@ -11,6 +12,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::secrecy::{ShownResponse, Unmasked, UrlPart};
 use crate::attempts::attempt::{ConnectTimes, Outcome, SuccessRule};
 use crate::attempts::batch::{BatchLabel, BatchLimits, BatchVerdict};
 use crate::attempts::endpoint_status::EndpointStatus;
@@ -167,6 +169,9 @@ pub struct Config {
     pub created_ms: u64,
     /// The time of the last change, in Unix milliseconds.
     pub updated_ms: u64,
+    /// Set by [`Config::mask_urls`].
+    #[serde(skip)]
+    pub unmasked: Option<Unmasked>,
 }
 
 /// The number of earlier URLs that a configuration remembers.
@@ -214,6 +219,7 @@ impl Config {
             contact_key: 0,
             created_ms: now_ms,
             updated_ms: now_ms,
+            unmasked: None,
         }
     }
 
@@ -548,14 +554,6 @@ impl AttemptRow {
     /// Whether this is a summary.
     pub fn is_summary(&self) -> bool {
         self.signed_ms == 0
-    }
-
-    /// The receiver's response, or the detail for a failed attempt without a response body.
-    pub fn response(&self) -> &str {
-        match self.outcome {
-            Outcome::Failed(_) if self.excerpt.is_empty() => &self.detail,
-            _ => &self.excerpt,
-        }
     }
 }
 

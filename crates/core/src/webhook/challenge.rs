@@ -22,6 +22,7 @@ use super::{PreparedEndpoints, Sender, for_owner, probe};
 use crate::attempts::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed, SuccessRule};
 use crate::clock::millis;
 use crate::ids::{EventId, EventType, LaneId};
+use crate::parsing::masking::Mask;
 use crate::settings::body_format::BodyFormat;
 use crate::store::lease::Lease;
 use crate::store::queued_event::QueuedEvent;
@@ -48,6 +49,8 @@ pub struct Unconfirmed {
     pub status: Option<u16>,
     /// What came back, in one line for the owner.
     pub detail: String,
+    /// The beginning of the body that came back, without credentials. It is as private as any response.
+    pub body: String,
 }
 
 /// Sends a new challenge to the URL of an endpoint, which need not be stored yet. `at` and `begin_by` are as in
@@ -88,7 +91,8 @@ pub async fn send_with(
     let purpose = Purpose::Challenge(HeaderValue::try_from(&to_sign).expect("base64 is valid in a header"));
     let attempted = endpoints.send_with(&lease, None, purpose, at, begin_by).await?;
     let is_signed = has_signed(&to_sign, &attempted, &lease, millis(at));
-    let confirmed = if is_signed { Ok(()) } else { check(&challenge, &attempted, success) };
+    let confirmed =
+        if is_signed { Ok(()) } else { check(&challenge, &attempted, success, &lease.config.credentials()) };
     if let Err(Unconfirmed { status, .. }) = &confirmed {
         let (LaneId { workspace, endpoint, .. }, detail) = (&lease.lane, attempted.detail());
         tracing::info!(%workspace, %endpoint, status, detail, "URL not verified");
@@ -128,7 +132,12 @@ fn has_signed(to_sign: &str, attempted: &FinishedAttempt, Lease { lane, config, 
     of_secrets.chain(pair.map(|pair| pair.challenge_response(to_sign))).any(|expected| is_equal(&expected, response))
 }
 
-fn check(challenge: &str, attempted: &FinishedAttempt, success: SuccessRule) -> Result<(), Unconfirmed> {
+fn check(
+    challenge: &str,
+    attempted: &FinishedAttempt,
+    success: SuccessRule,
+    credentials: &Mask,
+) -> Result<(), Unconfirmed> {
     let (outcome, shown) = for_owner(attempted.result.outcome(success), attempted);
     let (status, body) = (attempted.status(), attempted.excerpt());
     let failure = match outcome {
@@ -138,7 +147,7 @@ fn check(challenge: &str, attempted: &FinishedAttempt, success: SuccessRule) -> 
         _ if attempted.challenge.as_ref().is_some_and(|header| is_equal(challenge, header)) => return Ok(()),
         _ => None,
     };
-    let body: String = body.chars().take(BODY_CHARS_SHOWN).collect();
+    let body: String = credentials.apply(body).chars().take(BODY_CHARS_SHOWN).collect();
     let detail = match status {
         None => shown.detail(),
         Some(status @ 200..300) if attempted.challenge_response.is_some() => {
@@ -147,9 +156,9 @@ fn check(challenge: &str, attempted: &FinishedAttempt, success: SuccessRule) -> 
             )
         }
         Some(status) if body.is_empty() => format!("HTTP {status} without a body"),
-        Some(status) => format!("HTTP {status} with the body {body:?}"),
+        Some(status) => format!("HTTP {status}"),
     };
-    Err(Unconfirmed { failure, status, detail })
+    Err(Unconfirmed { failure, status, detail, body })
 }
 
 /// Compares in constant time.
@@ -177,13 +186,17 @@ mod tests {
             (200, " \"c0ffee\" ", None, Ok(())),
             (200, "", Some("c0ffee"), Ok(())),
             (200, "thanks", Some("c0ffee"), Ok(())),
-            (200, "", Some("c0ffe"), Err("HTTP 200 without a body".to_owned())),
-            (200, "c0ffeee", None, Err("HTTP 200 with the body \"c0ffeee\"".to_owned())),
-            (200, &returned, None, Err(format!("HTTP 200 with the body {:?}", &returned[..BODY_CHARS_SHOWN]))),
-            (201, "c0ffee", Some("c0ffee"), Err("HTTP 201 with the body \"c0ffee\"".to_owned())),
+            (200, "", Some("c0ffe"), Err(("HTTP 200 without a body", ""))),
+            (200, "c0ffeee", None, Err(("HTTP 200", "c0ffeee"))),
+            (200, &returned, None, Err(("HTTP 200", &returned[..BODY_CHARS_SHOWN]))),
+            (201, "c0ffee", Some("c0ffee"), Err(("HTTP 201", "c0ffee"))),
         ] {
-            let checked = check("c0ffee", &response(status, body, header), SuccessRule::Exactly200);
-            assert_eq!(checked.map_err(|unconfirmed| unconfirmed.detail), expected, "{status} {body} {header:?}");
+            let checked = check("c0ffee", &response(status, body, header), SuccessRule::Exactly200, &Mask::default());
+            assert_eq!(
+                checked.as_ref().copied().map_err(|it| (&*it.detail, &*it.body)),
+                expected,
+                "{status} {body} {header:?}"
+            );
         }
         assert_eq!(answer(br#"{"event_type":"message.sent","challenge":"c0ffee"}"#), "");
         assert_eq!(answer(b"not JSON"), "");

@@ -80,7 +80,8 @@ fn shows_filter_or_sign_in(config: &Config, attempted: &FinishedAttempt) -> bool
     matches!(Cause::of_delivery(&exchange), Cause::BotFilter | Cause::AcceptedRedirect)
 }
 
-/// Everyone who can read the log sees the response, and an error page can repeat the URL of a channel.
+/// The URL of a channel is the only credential that it gets, and an error page can repeat it. Other URLs are masked when a row is
+/// read, because their owners need the target of a redirect.
 fn masked(config: &Config, text: &str) -> String {
     let channel = if config.format.is_chat() { Url::parse(&config.url).ok() } else { None };
     channel.map_or_else(|| text.to_owned(), |url| mask_response(text, &url))

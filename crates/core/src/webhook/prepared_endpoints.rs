@@ -25,10 +25,12 @@ use crate::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Po
 use crate::attempts::remark::Remark;
 use crate::clock::millis;
 use crate::credentials::custom_signature::CustomSignature;
+use crate::credentials::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
 use crate::credentials::receiver_auth::ReceiverAuth;
 use crate::events::chat_message::Occasion;
 use crate::events::event_types::EventTypes;
 use crate::ids::EndpointId;
+use crate::parsing::masking::Mask;
 use crate::settings::policy::Policy;
 use crate::settings::success::SuccessRule;
 use crate::store::lease::Lease;
@@ -72,6 +74,7 @@ struct PreparedEndpoint {
     key_pair: Option<KeyPair>,
     /// With `Authorization`, if the receiver requires basic authentication.
     custom_headers: CustomHeaders,
+    credentials: Mask,
     tokens: Option<Arc<AccessTokens>>,
     /// That of all endpoints, or one with the endpoint's client certificate or time limit, and its own connections.
     sender: Arc<dyn Sender>,
@@ -176,6 +179,10 @@ impl PreparedEndpoints {
         let signature = signature.as_deref().zip(Some(&lease.lane.workspace));
         let mut headers =
             headers::build_with(&input, signature, batch.map(|batch| batch.label), event.original_of(lease.seq));
+        let custom_name = signature.map(|(signature, _)| signature.header().name.clone());
+        let names = [Some(X_WEBHOOK_SIGNATURE), Some(WEBHOOK_SIGNATURE), custom_name];
+        let signatures = names.map(|name| headers.get(name?).cloned());
+        let is_challenge = matches!(purpose, Purpose::Challenge(_));
         let header = match purpose {
             Purpose::Delivery => None,
             Purpose::Test => test_header(&lease.config),
@@ -194,10 +201,16 @@ impl PreparedEndpoints {
         };
         if let AttemptResult::Response { status, excerpt } = &mut attempted.result {
             *status = lease.config.format.status_of(*status, excerpt);
-            // The log is also read by people who may not see payloads.
+            // The log keeps no chat messages.
             if lease.config.format.repeats_message(*status) {
                 excerpt.clear();
             }
+        }
+        // The answer to a challenge is compared as it came, and is not stored.
+        let has_text = !attempted.excerpt().is_empty() || !attempted.response_headers.is_empty();
+        if has_text && !is_challenge {
+            attempted.mask(&endpoint.credentials);
+            attempted.mask(&Mask::of_headers(signatures.iter().flatten()));
         }
         Ok(attempted)
     }
@@ -277,7 +290,17 @@ impl PreparedEndpoint {
                 .with_certificate(certificate)
                 .map_err(|problem| format!("the client certificate is invalid: {problem}"))?,
         };
-        Ok(Self { config: config.clone(), url: Arc::new(url), secrets, key_pair, custom_headers, tokens, sender })
+        let credentials = config.credentials();
+        Ok(Self {
+            config: config.clone(),
+            url: Arc::new(url),
+            secrets,
+            key_pair,
+            custom_headers,
+            credentials,
+            tokens,
+            sender,
+        })
     }
 
     fn signing_secrets(&self, at: Duration) -> &[Secret] {

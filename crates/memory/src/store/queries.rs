@@ -18,7 +18,9 @@ use recadero_core::store::lease::Pool;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
 use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
+use recadero_core::store::records::{
+    Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, UrlPart, Workspace,
+};
 use recadero_core::store::retrying_lane::RetryingLane;
 use recadero_core::store::scans::{CONTACT_EVENTS_MAX, Lookup, Matches, Scope};
 use recadero_core::store::search::{Found, Search};
@@ -72,11 +74,7 @@ impl QueryStore for MemoryStore {
     }
 
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
-        let state = self.lock();
-        let endpoints = state.workspaces.values().flat_map(|workspace| workspace.endpoints.values());
-        let found = endpoints.filter(|endpoint| endpoint.id.as_str() == text || endpoint.config.url_matches(text));
-        let found = found.map(|endpoint| (endpoint.workspace.clone(), endpoint.id.clone()));
-        Ok(found.take(limit.min(PAGE_ROWS_MAX)).collect())
+        self.find_readable_endpoints(text, UrlPart::Whole, limit).await?.require_complete()
     }
 
     async fn search(&self, search: &Search) -> Result<Found> {
@@ -385,9 +383,15 @@ impl QueryStore for MemoryStore {
     async fn find_readable_endpoints(
         &self,
         text: &str,
+        url_part: UrlPart,
         limit: usize,
     ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
-        self.find_endpoints(text, limit).await.map(Readable::complete)
+        let state = self.lock();
+        let endpoints = state.workspaces.values().flat_map(|workspace| workspace.endpoints.values());
+        let found =
+            endpoints.filter(|endpoint| endpoint.id.as_str() == text || endpoint.config.url_matches(text, url_part));
+        let found = found.map(|endpoint| (endpoint.workspace.clone(), endpoint.id.clone()));
+        Ok(Readable::complete(found.take(limit.min(PAGE_ROWS_MAX)).collect()))
     }
 
     async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {

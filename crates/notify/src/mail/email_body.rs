@@ -5,15 +5,15 @@
 //! - The sentences are in [`Mail`], and the two layouts in `templates/mail`.
 //! - This module chooses the sentences and prepares the values. Each is one line of limited length without control
 //!   characters. The HTML template escapes them.
-//! - Secrets and headers of an endpoint, and the path and query of its URL, never reach a template. A link grants no
-//!   access.
+//! - Secrets and headers of an endpoint, the path and query of its URL, and its receiver's responses never reach a template.
+//!   A link grants no access.
 
 use askama::Template;
 use recadero_core::advice::cause::Cause;
 use recadero_core::advice::next_step::NextStep;
 use recadero_core::clock::millis;
 use recadero_core::failures::FailureCause;
-use recadero_core::parsing::masking::{mask_response, mask_urls, masked_url};
+use recadero_core::parsing::masking::{mask_urls, masked_url};
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
@@ -26,9 +26,8 @@ use super::catching_up;
 use super::facts::{Facts, Lost};
 use super::what_to_do::WhatToDo;
 
-/// The maximum length of a response excerpt, in characters and in lines.
-const EXCERPT_CHARS_MAX: usize = 300;
-const EXCERPT_LINES_MAX: usize = 6;
+/// The maximum length of the reason why an attempt had no response, in characters.
+const DETAIL_CHARS_MAX: usize = 300;
 
 /// The maximum length of a name, description or URL, in characters.
 const NAME_CHARS_MAX: usize = 120;
@@ -137,7 +136,8 @@ struct Counted {
 struct Last {
     label: String,
     cause: String,
-    excerpt: Vec<String>,
+    /// Why there was no response. Empty if there was one.
+    detail: String,
 }
 
 impl View {
@@ -223,8 +223,8 @@ impl View {
             signature_link: page.filter(|_| is_refused).map(|page| format!("{page}/signatures")),
             causes: facts.causes.iter().map(|(it, count)| Counted { count: *count, what: cause(*it) }).collect(),
             last: last.and_then(|last| {
-                let (label, excerpt) = (fill(texts.last_failure), excerpt(last, endpoint));
-                FailureCause::of(last).map(|it| Last { label, cause: cause(it), excerpt })
+                let label = fill(texts.last_failure);
+                FailureCause::of(last).map(|it| Last { label, cause: cause(it), detail: detail(last) })
             }),
             others: facts.others.iter().map(|(other, count)| Counted { count: *count, what: name(other) }).collect(),
             footer: fill(texts.footer),
@@ -347,18 +347,11 @@ fn url(endpoint: &Endpoint) -> String {
     Url::parse(&endpoint.config.url).map_or_else(|_| endpoint.id.to_string(), |url| short(&masked_url(&url)))
 }
 
-/// The first lines of a response that are not empty. There are none if the URL that it could repeat is not known.
-fn excerpt(attempt: &Attempt, endpoint: Option<&Endpoint>) -> Vec<String> {
-    let url = endpoint.and_then(|endpoint| endpoint.config.url_in(attempt.row.config_version));
-    let Some(Ok(url)) = url.map(Url::parse) else { return Vec::new() };
-    let response = mask_response(attempt.row.response(), &url);
-    let mut chars_left = EXCERPT_CHARS_MAX;
-    let shorten = |line| {
-        let line = (chars_left > 0).then(|| one_line(line, chars_left))?;
-        chars_left = chars_left.saturating_sub(line.chars().count());
-        Some(line)
-    };
-    response.lines().map_while(shorten).filter(|line| !line.is_empty()).take(EXCERPT_LINES_MAX).collect()
+fn detail(attempt: &Attempt) -> String {
+    match attempt.row.status {
+        Some(_) => String::new(),
+        None => one_line(&mask_urls(&attempt.row.detail), DETAIL_CHARS_MAX),
+    }
 }
 
 /// The URL of the endpoint's page in the console. Ids need no escaping in a path.

@@ -12,7 +12,7 @@ use recadero_core::store::damage::{Omissions, Readable, StorePart};
 use recadero_core::store::maintenance::PartitionStats;
 use recadero_core::store::notice_addresses::NoticeAddress;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
-use recadero_core::store::records::{Config, Workspace};
+use recadero_core::store::records::{Config, UrlPart, Workspace};
 use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, Result, StoreError};
@@ -127,6 +127,7 @@ impl RedisStore {
     pub(crate) async fn search_endpoints(
         &self,
         text: &str,
+        url_part: UrlPart,
         limit: usize,
     ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
         let scan = Scan::new(self);
@@ -136,7 +137,7 @@ impl RedisStore {
         {
             for ((_, workspace), reply) in targets.iter().zip(scan.read_configs(&targets).await?) {
                 let configs = scan.decode_configs(workspace, reply)?.into_iter();
-                let matching = configs.filter(|(id, config)| id.as_str() == text || config.url_matches(text));
+                let matching = configs.filter(|(id, config)| id.as_str() == text || config.url_matches(text, url_part));
                 found.extend(matching.map(|(id, _)| (workspace.clone(), id)));
             }
         }

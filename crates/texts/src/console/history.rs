@@ -314,6 +314,10 @@ texts! {
         response { en: "Response", es: "Respuesta" }
         headers { en: "Headers", es: "Encabezados" }
         no_response { en: "No response received", es: "No se ha recibido respuesta" }
+        hidden_response {
+            en: "Your access does not include the response, which can repeat the event.",
+            es: "Tu acceso no incluye la respuesta, que puede repetir el evento.",
+        }
         empty_response { en: "Empty response body", es: "Cuerpo de respuesta vacío" }
         excerpt {
             en: "The log keeps the first KiB of a response.",

@@ -303,6 +303,18 @@ texts! {
                     en: "Enter each header only once.",
                     es: "Introduce cada encabezado una sola vez.",
                 }
+                ProblemReason::CredentialsWouldMove => {
+                    en: "Choose whether the new address gets the saved credentials.",
+                    es: "Elige si la nueva dirección recibe las credenciales guardadas.",
+                }
+                ProblemReason::UrlNeedsPayloads => {
+                    en: "Only someone who can see the bodies of events can change the URL.",
+                    es: "Solo puede cambiar la URL quien tiene acceso al cuerpo de los eventos.",
+                }
+                ProblemReason::MaskedUrl => {
+                    en: "The end of this URL is hidden. Enter the whole URL.",
+                    es: "El final de esta URL está oculto. Introduce la URL completa.",
+                }
                 ProblemReason::ClientSecretNeeded => {
                     en: "Enter the client secret again. The current one is for another token URL.",
                     es: "Introduce de nuevo el secreto de cliente. El actual es para otro servidor de tokens.",

@@ -218,6 +218,17 @@ texts! {
             en: format!("Receives events as HTTP POST requests. Must respond with {statuses} within {limit}."),
             es: format!("Recibe los eventos por HTTP POST. Debe responder con {statuses} en un máximo de {limit}."),
         }
+        credentials { en: "Credentials", es: "Credenciales" }
+        moving_question(names: &str) {
+            en: format!("This webhook has credentials for its current address: {names}. What should happen to them?"),
+            es: format!("Este webhook tiene credenciales para su dirección actual: {names}. ¿Qué quieres hacer con ellas?"),
+        }
+        move_credentials(origin: &str) { en: format!("Send them to {origin}"), es: format!("Enviarlas a {origin}") }
+        remove_credentials { en: "Remove them", es: "Eliminarlas" }
+        moving_hint(section: &str) {
+            en: format!("To replace them, enter new ones under “{section}”."),
+            es: format!("Para sustituirlas, introduce las nuevas en «{section}»."),
+        }
         url_valid { en: "Valid URL", es: "URL válida" }
         all_events {
             en: "All events, including types that are added later",

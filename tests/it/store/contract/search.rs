@@ -1,6 +1,6 @@
 //! The search for workspaces and endpoints.
 
-use recadero::store::records::{Config, Workspace};
+use recadero::store::records::{Config, UrlPart, Workspace};
 use recadero::store::search::Search;
 use recadero_core::parsing::search_text::SearchText;
 
@@ -27,14 +27,21 @@ async fn a_search_finds_names_addresses_and_descriptions_whatever_their_case_and
         ("never", "never-set"),
         ("ENVIOS del almacen", "never-set/ep_a"),
         ("crm.example/hook", "never-set/ep_a"),
+        ("crm.example/h", "never-set/ep_a"),
         ("ep_a", "never-set/ep_a"),
         ("ep_", ""),
         ("panadería", ""),
     ] {
-        let found = fixture.store.search(&search(typed, 10)).await.expect("search");
+        let search = Search { url_part: UrlPart::Whole, ..search(typed, 10) };
+        let found = fixture.store.search(&search).await.expect("search");
         let endpoints = found.endpoints.iter().map(|(workspace, endpoint)| format!("{workspace}/{endpoint}"));
         let results: Vec<_> = found.workspaces.iter().map(ToString::to_string).chain(endpoints).collect();
         assert_eq!((&*results.join(" "), found.next), (expected, None), "{typed}");
+    }
+    for (typed, expected) in [("crm.exam", 1), ("https://crm.example/Hook", 1), ("crm.example/H", 0), ("Hook", 0)] {
+        let searched = fixture.store.search(&search(typed, 10)).await.expect("search").endpoints;
+        let found = fixture.store.find_readable_endpoints(typed, UrlPart::Origin, 10).await.expect("find_endpoints");
+        assert_eq!([searched.len(), found.require_complete().expect("complete").len()], [expected; 2], "{typed}");
     }
     let only_workspaces = Search { has_endpoints: false, ..search("envios", 10) };
     assert_eq!(fixture.store.search(&only_workspaces).await.expect("search").endpoints, []);

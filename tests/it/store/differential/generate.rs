@@ -801,6 +801,7 @@ impl Generator {
             locale: None,
             metadata: (0..version % 3).map(|entry| (entry.to_string(), format!("ñ\0\"{version}"))).collect(),
             chat_until_version: None,
+            unmasked: None,
             contact_key: 0,
             created_ms: now_ms,
             updated_ms: now_ms,

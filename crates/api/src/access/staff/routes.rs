@@ -63,7 +63,7 @@ pub struct StaffTokenView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     token: Option<String>,
-    /// Texts for people about access that the scopes do not suggest. Only the response to its creation can have them.
+    /// Texts for people about limits that the scopes do not suggest. Only the response to its creation can have them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     warnings: Vec<&'static str>,

@@ -10,7 +10,10 @@ use crate::access::scopes;
 
 /// Either `scopes` or `read_only` limits what the token can do.
 pub fn new_token() -> Schema {
-    let scopes = scopes("What the token can do. `endpoints:write` includes `endpoints:read`. Defaults to everything.");
+    let scopes = scopes(
+        "What the token can do. `endpoints:write` includes `endpoints:read`. Defaults to `endpoints:write` and \
+         `payloads:read`, so a token publishes only if you ask for `events:publish`.",
+    );
     let read_only = "Short for the scopes `endpoints:read` and `payloads:read`. Defaults to `false`.";
     let read_only = ObjectBuilder::new().schema_type(or_null(Type::Boolean)).description(Some(read_only));
     let page = ObjectBuilder::new().schema_type(or_null(Type::String)).description(Some(

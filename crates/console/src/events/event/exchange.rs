@@ -51,6 +51,8 @@ pub struct AttemptDetails {
     pub response: Option<Coloured>,
     /// The response's headers, one per line. Ordinary deliveries have none.
     pub response_headers: String,
+    /// Whether the user may not read the response.
+    pub is_response_hidden: bool,
     /// How long each phase of the attempt took.
     pub phases: Vec<(Text, String)>,
     pub was_sent: bool,
@@ -107,6 +109,7 @@ impl AttemptDetails {
         let batch = BatchDetails::of(texts, endpoint_path, &attempt);
         let (summary, row) =
             (AttemptSummary::new(service, texts, endpoint, endpoint_path, attempt.clone()), attempt.row);
+        let shown = endpoint.config.shown_response(&row, page.may_read_payloads());
         Self {
             summary,
             is_open,
@@ -118,9 +121,10 @@ impl AttemptDetails {
             url,
             headers: if was_sent { headers.join("\n") } else { String::new() },
             status: row.status,
-            response: response(&row.excerpt, is_open),
+            response: response(&shown.body, is_open),
             phases: phases(texts, &row),
-            response_headers: row.response_headers,
+            response_headers: shown.headers,
+            is_response_hidden: shown.is_hidden,
             has_other_settings,
             was_sent,
             was_message,

@@ -49,8 +49,9 @@ impl FormErrors {
 impl FieldError {
     /// Returns `None` if the form has no such field. `field` is its name in the problem.
     fn new(texts: &Texts, types: &EventTypes, field: &str, text: &str) -> Option<Self> {
-        let fields: [(&str, Text); 23] = [
+        let fields: [(&str, Text); 24] = [
             ("url", texts.endpoint_form.url),
+            ("move_credentials", texts.endpoint_form.credentials),
             ("format", texts.chat.format),
             ("events", texts.terms.events),
             ("conditions", texts.conditions.title),

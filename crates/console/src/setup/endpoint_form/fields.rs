@@ -13,6 +13,7 @@ use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::records::Config;
 
 use super::conditions::ConditionForm;
+use super::moving::Answer;
 use crate::access::form::FormData;
 use crate::layout::problem;
 use crate::setup::accept_status::invalid_statuses;
@@ -39,6 +40,8 @@ pub struct Fields {
     pub removed_headers: Vec<String>,
     /// Names of the headers that the endpoint has.
     pub current_headers: Vec<String>,
+    /// What happens to the credentials if the URL gets another origin.
+    pub move_answer: Option<Answer>,
     pub conditions: ConditionForm,
     pub auth: AuthValues,
     pub certificate: CertificateValues,
@@ -74,6 +77,7 @@ impl Fields {
             headers: form.secret("headers").to_owned(),
             removed_headers: form.get_all("remove").map(str::to_owned).collect(),
             current_headers: Vec::new(),
+            move_answer: Answer::from_form(form),
             conditions: ConditionForm::from_form(types, form),
             auth: AuthValues::from_form(form),
             certificate: CertificateValues::from_form(form),
@@ -160,6 +164,7 @@ impl Fields {
             description: Some(self.description.clone()),
             lanes: Some(self.parse_lanes()),
             headers: (!headers.is_empty()).then_some(Some(headers)),
+            move_credentials: self.move_answer == Some(Answer::Move),
             auth: Some(errors.check(self.auth.to_change())),
             client_certificate: self.certificate.to_change(),
             ed25519: Some(self.ed25519),

@@ -155,7 +155,7 @@ impl Selection {
     fn matches_text(&self, endpoint: &Endpoint) -> bool {
         let text = self.text.to_lowercase();
         let texts = [&endpoint.config.url, &endpoint.config.description, endpoint.id.as_str()];
-        texts.iter().any(|candidate| candidate.to_lowercase().contains(&text))
+        endpoint.config.has_url(&self.text) || texts.iter().any(|candidate| candidate.to_lowercase().contains(&text))
     }
 
     /// Returns at most `limit` of the selected webhooks with their positions, and how many are selected in total. `total`

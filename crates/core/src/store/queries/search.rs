@@ -11,7 +11,7 @@ use std::sync::Arc;
 use crate::ids::{EndpointId, WorkspaceId};
 use crate::parsing::search_text::SearchText;
 use crate::store::notice_addresses::{NoticeAddress, mail_recipients};
-use crate::store::records::{Config, Workspace};
+use crate::store::records::{Config, UrlPart, Workspace};
 
 /// The number of workspaces and endpoints after which a step ends by default.
 pub const STEP_RECORDS: usize = 100_000;
@@ -23,6 +23,8 @@ pub struct Search {
     pub text: SearchText,
     /// Whether endpoints are searched too.
     pub has_endpoints: bool,
+    /// How much of their URLs is searched.
+    pub url_part: UrlPart,
     /// The step begins after this workspace. See [`Found::next`].
     pub after: Option<WorkspaceId>,
     /// The step ends with the workspace in which it has found this many results. It returns at most this many
@@ -50,7 +52,14 @@ pub struct Found {
 impl Search {
     /// The first step of a search for workspaces and endpoints.
     pub fn new(text: SearchText, results_max: usize) -> Self {
-        Self { text, has_endpoints: true, after: None, results_max, records_max: STEP_RECORDS }
+        Self {
+            text,
+            has_endpoints: true,
+            url_part: UrlPart::Origin,
+            after: None,
+            results_max,
+            records_max: STEP_RECORDS,
+        }
     }
 
     /// Adds the results of a workspace to `found`, and says whether the step continues. `configs` are those of its
@@ -73,7 +82,7 @@ impl Search {
         configs.retain(|(id, config)| {
             text.is(id.as_str())
                 || text.is(&config.url)
-                || text.is_in(&config.searchable_url())
+                || text.is_in(&config.searchable_url(self.url_part))
                 || text.is_in(&config.description)
         });
         configs.sort_by(|(one, _), (other, _)| one.cmp(other));

@@ -60,7 +60,7 @@ impl Endpoint {
 impl Config {
     /// The cause of a row of the endpoint's log. `None` for a skipped event.
     pub fn cause_of(&self, row: &AttemptRow, policy: &Policy) -> Option<Cause> {
-        let url = self.url_in(row.config_version).unwrap_or_default();
+        let url = self.whole().url_in(row.config_version).unwrap_or_default();
         Cause::of(&Exchange { url, format: self.format, ..row.exchange() }, self.success_under(policy))
     }
 

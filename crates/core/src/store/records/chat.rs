@@ -1,9 +1,6 @@
 //! What a chat format means for the rest of an endpoint's configuration.
 
-use std::borrow::Cow;
-
 use super::{AttemptRow, Config};
-use crate::parsing::masking::mask_urls;
 use crate::settings::body_format::BodyFormat;
 use crate::settings::pace::Rate;
 
@@ -23,7 +20,12 @@ impl Config {
             let slower = if one.interval_us() > other.interval_us() { one } else { other };
             Rate { burst: one.burst.min(other.burst), ..slower }
         };
-        self.rate.or_else(|| of_workspace.into_iter().chain(self.format.rate(&self.url)).reduce(lower))
+        self.rate.or_else(|| of_workspace.into_iter().chain(self.chat_rate()).reduce(lower))
+    }
+
+    /// The rate that its chat service allows, which can depend on the path of the URL.
+    pub fn chat_rate(&self) -> Option<Rate> {
+        self.format.rate(&self.whole().url)
     }
 
     /// Whether the URL belongs to the chat service of the format. Such a URL needs no verification.
@@ -34,32 +36,5 @@ impl Config {
     /// Whether an attempt's body may have been a message instead of its event.
     pub fn may_have_sent_message(&self, row: &AttemptRow) -> bool {
         self.format.is_chat() || self.chat_until_version.is_some_and(|last| row.config_version <= last)
-    }
-
-    /// Masks every URL that may be that of a channel, whose path is its password.
-    pub fn mask_channel_urls(&mut self) {
-        if self.format.is_json() && self.chat_until_version.is_none() {
-            return;
-        }
-        if self.has_channel_url() {
-            self.url = mask_urls(&self.url);
-        }
-        for past in &mut self.past_urls {
-            past.url = mask_urls(&past.url);
-        }
-    }
-
-    /// The URL as a search may see it. If a part of a channel's path matched, readers could guess it letter by letter.
-    pub fn searchable_url(&self) -> Cow<'_, str> {
-        if self.has_channel_url() { mask_urls(&self.url).into() } else { self.url.as_str().into() }
-    }
-
-    /// Whether a search for this text finds the URL.
-    pub fn url_matches(&self, text: &str) -> bool {
-        self.url == text || self.searchable_url().contains(text)
-    }
-
-    fn has_channel_url(&self) -> bool {
-        self.format.is_chat() || self.chat_until_version.is_some_and(|last| self.url_in(last) == Some(&self.url))
     }
 }

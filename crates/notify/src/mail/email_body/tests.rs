@@ -474,12 +474,9 @@ fn every_e_mail_has_the_dropped_events_the_platform_and_its_path() {
 }
 
 #[test]
-fn a_response_keeps_its_first_lines_and_braces_stay_text() {
-    let response = format!("Error {{limit}}\n\n--\n{}", "at crm.js\n".repeat(20));
-    let email = email(&notice(NoticeKind::Disabled, "quota"), &facts("en", "{limit}", &response));
+fn braces_in_a_name_stay_text() {
+    let email = email(&notice(NoticeKind::Disabled, "quota"), &facts("en", "{limit}", ""));
     assert!(email.text.starts_with("We disabled this webhook in {limit} on"), "{}", email.text);
-    assert!(email.text.contains("\n  Error {limit}\n  --\n  at crm.js\n"), "{}", email.text);
-    assert_eq!(email.html.matches("\nat crm.js").count(), EXCERPT_LINES_MAX - 2);
 }
 
 #[test]
@@ -540,33 +537,16 @@ fn an_endpoint_that_recovers_automatically_is_not_said_to_wait_for_its_owner() {
 }
 
 #[test]
-fn no_notice_shows_the_path_of_the_url() {
-    const URL: &str = "https://hooks.example.com/hooks/T0KEN/s3cr3t-a%C3%B1o?key=sw0rdfish";
-    for (response, shown) in [
-        ("Cannot POST /hooks/T0KEN/s3cr3t-a%C3%B1o", "Cannot POST /…\n"),
-        ("The webhook \"s3cr3t-año\" is not registered", "The webhook \"…\" is not registered"),
-        (r#"{"path":"\/hooks\/T0KEN\/s3cr3t-a\u00f1o"}"#, r#"{"path":"\/hooks\/…\/…"#),
-        ("See /login?next=%2Fhooks%2FT0KEN%2Fs3cr3t%3Fkey%3Dsw0rdfish", "See /login"),
-        ("Moved to https://new.example/0ther for good", "Moved to https://new.example/… for good"),
-        ("hooks.example.com has no address", "hooks.example.com has no address"),
-    ] {
-        let mut facts = facts("en", "Acme", response);
-        let config = &mut facts.endpoint.as_mut().expect("an endpoint").config;
-        config.url = URL.to_owned();
-        config.description = format!("Copy of {URL}");
-        let email = email(&notice(NoticeKind::Disabled, "quota"), &facts);
-        assert!(email.text.contains(shown), "{}", email.text);
-        let all = format!("{email:?}");
-        assert!(!["T0KEN", "s3cr3t", "sw0rdfish", "0ther"].iter().any(|secret| all.contains(secret)), "{all}");
-    }
-}
-
-#[test]
-fn the_response_of_a_deleted_webhook_is_left_out() {
-    let mut facts = facts("en", "Acme", "Cannot POST /s3cr3t");
-    facts.endpoint = None;
-    let text = email(&notice(NoticeKind::Disabled, "quota"), &facts).text;
-    assert!(text.contains("UTC: HTTP 503") && !text.contains("s3cr3t"), "{text}");
+fn no_notice_shows_the_path_of_the_url_or_a_response() {
+    const URL: &str = "https://hooks.example.com/hooks/T0KEN?key=sw0rdfish";
+    let mut facts = facts("en", "Acme", "no contact has the number 555-0100");
+    let config = &mut facts.endpoint.as_mut().expect("an endpoint").config;
+    config.url = URL.to_owned();
+    config.description = format!("Copy of {URL}");
+    let email = email(&notice(NoticeKind::Disabled, "quota"), &facts);
+    assert!(email.text.contains("https://hooks.example.com/…") && email.text.contains("UTC: HTTP 503"), "{email:?}");
+    let all = format!("{email:?}");
+    assert!(!["T0KEN", "sw0rdfish", "555-0100"].iter().any(|secret| all.contains(secret)), "{all}");
 }
 
 #[test]
