@@ -7,13 +7,17 @@ sources:
     event_id: {property: message_id}
     order_key: {header: customer}
     payload: {body: /data}
+    unknown_types: ignore
 
   - exchange: cloud.events
+    keys: ["#"]
     format: cloudevents
     workspace: {body: /tenant}
+    unknown_types: ignore
 
   - exchange: nest.events
     keys: ["order.*"]
     format: nestjs
     workspace: {body: /data/shopId}
     event_id: {body: /data/eventId}
+    unknown_types: ignore

@@ -371,7 +371,8 @@ eventTypes: []
 replaceBuiltInEventTypes: false
 
 # Exchanges of other services whose messages become events, as in docs/guides/sources.md. The fields are `exchange`,
-# `keys`, `format`, `workspace`, `event_type`, `event_id`, `order_key` and `payload`.
+# `keys`, `published_to`, `format`, `workspace`, `event_type`, `types`, `unknown_types`, `event_id`, `order_key` and
+# `payload`.
 # @schema {items: {type: object, required: [exchange, workspace]}}
 sources: []
 

@@ -14,7 +14,7 @@ use recadero_core::parsing::input::json;
 use recadero_core::parsing::input::mistake::Mistake;
 use recadero_core::parsing::input::typed::{choice, clean};
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
-use serde::de::{IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::ConfigError;
@@ -34,6 +34,19 @@ const ID_PARTS_MAX: usize = 8;
 
 const PLACES: &str = "body, header, property, routing_key and value";
 
+/// The `event_id` of a source whose messages have none.
+const RANDOM: &str = "random";
+
+/// The only value of `unknown_types`.
+const IGNORE: &str = "ignore";
+
+const KEYS_ADVICE: &str = "customers get whatever the keys let in, so list the routing keys that are meant for them, as \
+    in keys: [\"order.*\"], or write keys: [\"#\"] for all messages of a topic or fanout exchange. Add unknown_types: \
+    ignore to pass on only the types that you have described";
+
+const EVENT_ID_ADVICE: &str = "say where a message has its id, as in event_id: {property: message_id}. If it has none, \
+    write event_id: random, and customers get a repeated message twice, under two ids";
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
@@ -48,6 +61,7 @@ struct Entry {
     published_to: Option<Vec<String>>,
     format: Option<String>,
     types: Option<BTreeMap<String, String>>,
+    unknown_types: Option<String>,
     workspace: Option<Place>,
     event_type: Option<Place>,
     event_id: Option<Places>,
@@ -66,8 +80,9 @@ struct Place {
     value: Option<String>,
 }
 
-/// One place, or a list of them.
+/// One place, a list of them, or a word in their stead.
 enum Places {
+    Word(String),
     One(Place),
     List(Vec<Place>),
 }
@@ -80,7 +95,11 @@ impl<'de> Deserialize<'de> for Places {
             type Value = Places;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("an object or a list of objects")
+                write!(f, "an object, a list of objects or {RANDOM}")
+            }
+
+            fn visit_str<E: de::Error>(self, word: &str) -> Result<Places, E> {
+                Ok(Places::Word(word.to_owned()))
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Places, A::Error> {
@@ -138,12 +157,13 @@ fn source(mut entry: Entry, topology: &Topology) -> Result<Source, Problem> {
     if topology.has_exchange(&exchange) {
         return Err(problem("exchange", "belongs to Recadero; name the exchange that your services publish to"));
     }
-    let keys = entry.keys.as_ref().map_or(Ok(vec!["#".to_owned()]), |keys| check_keys(keys))?;
+    let keys = check_keys(entry.keys.as_deref())?;
     let format = entry.format.take().map(|text| one_of(&text, Format::ALL, Format::as_str)).transpose();
     let format = format.map_err(|sentence| problem("format", sentence))?;
     let types = new_names(entry.types.take().unwrap_or_default())?;
     let published_to = other_exchanges(&entry.published_to.take().unwrap_or_default(), topology)?;
-    let mut id_parts = entry.event_id.take().map(id_parts).transpose()?.unwrap_or_default().into_iter();
+    let ignores_unknown_types = ignores_unknown_types(entry.unknown_types.as_deref())?;
+    let mut id_parts = id_parts(entry.event_id.take(), format)?.into_iter();
     let origins = origins(entry, format, id_parts.next())?;
     if topology.queues > 1 && origins.workspace != Origin::Header(WORKSPACE_HEADER.to_owned()) {
         let sentence = format!(
@@ -153,9 +173,27 @@ fn source(mut entry: Entry, topology: &Topology) -> Result<Source, Problem> {
         );
         return Err(problem("workspace", sentence));
     }
-    let mapping =
-        Mapping::new(origins).with_id_parts(id_parts.collect()).with_types(types).with_published_to(published_to);
+    let mapping = Mapping::new(origins)
+        .with_id_parts(id_parts.collect())
+        .with_types(types)
+        .with_published_to(published_to)
+        .with_unknown_types_ignored(ignores_unknown_types);
     Ok(Source { exchange, keys, mapping: format.into_iter().fold(mapping, Mapping::with_format) })
+}
+
+fn ignores_unknown_types(value: Option<&str>) -> Result<bool, Problem> {
+    match value {
+        None => Ok(false),
+        Some(text) if is_word(text, IGNORE) => Ok(true),
+        Some(_) => {
+            let sentence = format!("must be {IGNORE}; remove it to let RECADERO_UNKNOWN_EVENT_TYPES decide");
+            Err(problem("unknown_types", sentence))
+        }
+    }
+}
+
+fn is_word(text: &str, word: &'static str) -> bool {
+    one_of(text, [word], |word| word).is_ok()
 }
 
 fn new_names(types: BTreeMap<String, String>) -> Result<BTreeMap<String, EventType>, Problem> {
@@ -182,8 +220,15 @@ fn other_exchanges(patterns: &[String], topology: &Topology) -> Result<Vec<Strin
     patterns.iter().enumerate().map(check).collect()
 }
 
-fn id_parts(places: Places) -> Result<Vec<Origin>, Problem> {
+/// Where the parts of the id are. Random ids have none.
+fn id_parts(places: Option<Places>, format: Option<Format>) -> Result<Vec<Origin>, Problem> {
+    let Some(places) = places else {
+        let missing = || problem("event_id", format!("is missing; {EVENT_ID_ADVICE}"));
+        return Ok(vec![format.and_then(Format::event_id).ok_or_else(missing)?]);
+    };
     let parts = match places {
+        Places::Word(word) if is_word(&word, RANDOM) => return Ok(Vec::new()),
+        Places::Word(_) => return Err(problem("event_id", format!("is no place; {EVENT_ID_ADVICE}"))),
         Places::One(place) => vec![origin("event_id", place)?],
         Places::List(places) if (1..=ID_PARTS_MAX).contains(&places.len()) => {
             let part = |(index, place)| origin(&format!("event_id[{index}]"), place);
@@ -193,15 +238,16 @@ fn id_parts(places: Places) -> Result<Vec<Origin>, Problem> {
     };
     if parts.iter().all(|part| matches!(part, Origin::Value(_))) {
         let sentence =
-            "cannot be a constant, because all events but the first would be duplicates; remove it to generate ids";
+            format!("cannot be a constant, because all events but the first would be duplicates; {EVENT_ID_ADVICE}");
         return Err(problem("event_id", sentence));
     }
     Ok(parts)
 }
 
-fn check_keys(keys: &[String]) -> Result<Vec<String>, Problem> {
+fn check_keys(keys: Option<&[String]>) -> Result<Vec<String>, Problem> {
+    let keys = keys.ok_or_else(|| problem("keys", format!("is missing; {KEYS_ADVICE}")))?;
     if keys.is_empty() {
-        return Err(problem("keys", "is empty; list the binding keys, or remove it to bind with \"#\""));
+        return Err(problem("keys", format!("is empty; {KEYS_ADVICE}")));
     }
     // The empty key is common for fanout exchanges.
     let check = |(index, key): (usize, &String)| match key.as_str() {
@@ -239,7 +285,7 @@ fn origins(entry: Entry, format: Option<Format>, event_id: Option<Origin>) -> Re
     Ok(Origins {
         workspace: ready.workspace,
         event_type: event_type.unwrap_or(ready.event_type),
-        event_id: event_id.or(ready.event_id),
+        event_id,
         order_key: order_key.or(ready.order_key),
         payload: payload.unwrap_or(ready.payload),
     })

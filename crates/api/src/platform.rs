@@ -31,9 +31,11 @@ impl Service {
         self.store.is_data_lost()
     }
 
-    /// The event types that routers have discarded, if the installation ignores unknown ones.
+    /// The event types that routers have discarded, if the installation or a source ignores unknown ones.
     pub async fn ignored_types(&self, omissions: &Omissions) -> Vec<IgnoredType> {
-        if self.event_types.unknown() != UnknownEventTypes::Ignore {
+        let sources = self.rejected_messages.sources().as_slice();
+        let has_ignoring_source = sources.iter().any(|source| source.mapping.ignores_unknown_types());
+        if self.event_types.unknown() != UnknownEventTypes::Ignore && !has_ignoring_source {
             return Vec::new();
         }
         let types = ignored_types::list(&*self.store).await;

@@ -179,9 +179,11 @@ impl<'a> Session<'a> {
 
     /// Starts to publish messages that can never be delivered. Those of ignored types are only acknowledged.
     pub(super) fn reject(&mut self, mut rejected: Vec<Rejected>) {
-        for ignored in rejected.extract_if(.., |it| self.context.unknown_types.discards(&it.rejection)) {
-            let Context { broker, event_bytes_max, telemetry, .. } = &self.context;
-            let event_type = &ignored.message.published_type(broker.sources(), *event_bytes_max).unwrap_or_default();
+        let sources = self.context.broker.sources();
+        let is_ignored = |it: &mut Rejected| sources.discards(&it.message, &it.rejection, self.context.unknown_types);
+        for ignored in rejected.extract_if(.., is_ignored) {
+            let Context { event_bytes_max, telemetry, .. } = &self.context;
+            let event_type = &ignored.message.published_type(sources, *event_bytes_max).unwrap_or_default();
             telemetry.emit(&TelemetryEvent::IgnoredType { event_type, exchange: ignored.message.source() });
             self.unacked.settle([ignored.message.tag]);
             self.ignored.push(ignored.rejection.detail);

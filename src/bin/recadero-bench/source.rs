@@ -26,6 +26,7 @@ impl Source {
         let (exchange, file) = (format!("{name}.source"), std::env::temp_dir().join(format!("{name}.json")));
         let sources = json!({"sources": [{
             "exchange": exchange,
+            "keys": ["#"],
             "workspace": {"body": "/tenant/id"},
             "event_type": {"routing_key": true},
             "event_id": {"property": "message_id"},

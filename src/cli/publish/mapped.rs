@@ -66,7 +66,7 @@ pub async fn check(path: &Path, count: Option<u64>, sources: &Sources, rules: &E
         let message = message(json, sources).with_context(|| format!("line {line}"))?;
         match message.decode_with(sources, &rules.types, rules.event_bytes_max) {
             Ok(event) => println!("line {line}: accepted\n{}", describe(&event, &message, sources, rules)),
-            Err(rejection) if rules.types.unknown().discards(&rejection) => {
+            Err(rejection) if sources.discards(&message, &rejection, rules.types.unknown()) => {
                 println!("line {line}: ignored: {}", escape_invisible(&rejection.detail));
             }
             Err(rejection) => {

@@ -85,11 +85,11 @@ pub fn log(options: &ServeOptions, settings: &Settings, limit: DescriptorLimit) 
     );
     for source in settings.sources.as_slice().iter().filter(|source| source.mapping.generates_ids()) {
         let (exchange, keys) = (&source.exchange, source.keys.join(", "));
-        tracing::info!(exchange, keys, "source without event_id; a redelivered message becomes a second event");
+        tracing::info!(exchange, keys, "source with random ids; a redelivered message becomes a second event");
     }
     for source in settings.sources.as_slice() {
-        for event_type in source.mapping.renamed_types().filter(|it| settings.event_types.accept(it.as_str()).is_none())
-        {
+        let types = source.mapping.applicable_types(&settings.event_types);
+        for event_type in source.mapping.renamed_types().filter(|it| types.accept(it.as_str()).is_none()) {
             let exchange = &source.exchange;
             tracing::warn!(exchange, %event_type, "a source renames a type to one that this installation does not accept");
         }

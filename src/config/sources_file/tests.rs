@@ -42,7 +42,7 @@ fn yaml_and_json_give_the_same_sources() {
 
 #[test]
 fn a_field_replaces_that_of_the_format() {
-    let text = "sources: [{exchange: a, format: cloudevents, workspace: {value: 007}, payload: {body: ''}}]";
+    let text = "sources: [{exchange: a, keys: ['#'], format: cloudevents, workspace: {value: 007}, payload: {body: ''}}]";
     let sources = read_with(text, false, 1).unwrap();
     let origins = Origins {
         workspace: Origin::Value("007".to_owned()),
@@ -67,6 +67,8 @@ fn a_wrong_mapping_is_refused_with_its_line() {
         ("domain.events", "recadero.events", 2, "sources[0].exchange: belongs to Recadero"),
         ("domain.events", "recadero.rejected", 2, "belongs to Recadero"),
         ("domain.events", "''", 2, "1 to 255 bytes"),
+        ("keys: [billing.#]", "", 2, "keys: is missing; customers get whatever the keys let in"),
+        ("[billing.#]", "", 3, "as in keys: [\"order.*\"]"),
         ("[billing.#]", "[]", 3, "keys: is empty"),
         ("[billing.#]", "[a, a]", 3, "listed twice"),
         ("[billing.#]", "billing.#", 3, "must be a list"),
@@ -84,14 +86,31 @@ fn a_wrong_mapping_is_refused_with_its_line() {
         ("routing_key: true", "routing_key: -1", 5, "from 0"),
         ("property: message_id", "property: messageId", 6, "one of message_id,"),
         ("property: message_id", "value: 1", 6, "cannot be a constant"),
+        ("event_id: {property: message_id}", "", 2, "event_id: is missing; say where"),
+        ("event_id: {property: message_id}", "format: nestjs", 2, "write event_id: random"),
+        ("{property: message_id}", "message_id", 6, "as in event_id: {property: message_id}"),
+        ("order_key: {routing_key: 1}", "unknown_types: accept", 7, "unknown_types: must be ignore"),
         ("order_key", "orderkey", 7, "did you mean order_key?"),
         ("body: /data", "header: data", 8, "must come from the body"),
     ] {
         let error = read_with(&VALID.replace(valid, invalid), false, 1).unwrap_err();
         assert!(error.starts_with(&format!("line {line} ")) && error.contains(expected), "{invalid}: {error}");
     }
-    let error = read_with("{\"sources\": [\n{\"exchange\": \"a\",\n\"workspace\": {\"body\": \"a\"}}]}", true, 1);
-    assert!(error.unwrap_err().starts_with("line 3 "));
+    let json = r#"{"sources": [
+        {"exchange": "a", "keys": ["b"], "event_id": "random",
+        "workspace": {"body": "a"}}]}"#;
+    assert!(read_with(json, true, 1).unwrap_err().starts_with("line 3 "));
+}
+
+#[test]
+fn ids_are_random_only_on_request() {
+    let generates_ids = |fields: &str| {
+        let sources = read_with(&VALID.replace("event_id: {property: message_id}", fields), false, 1).unwrap();
+        sources.as_slice()[0].mapping.generates_ids()
+    };
+    assert!(generates_ids("event_id: random"));
+    assert!(generates_ids("event_id: Random\n    format: cloudevents"));
+    assert!(!generates_ids("format: cloudevents"));
 }
 
 #[test]

@@ -244,7 +244,7 @@ async fn what_is_wrong_with_rabbitmq_is_named() {
     {
         let arguments = if kind == "topic" { json!({"alternate-exchange": "unrouted"}) } else { json!({}) };
         manage(&management, &format!("exchanges/%2f/{name}"), json!({"type": kind, "arguments": arguments})).await;
-        lines += &format!("- {{exchange: {name}, keys: {keys}, format: nestjs, workspace: {{value: a}}}}\n");
+        lines += &format!("- {{exchange: {name}, keys: {keys}, format: cloudevents, workspace: {{value: a}}}}\n");
     }
     std::fs::write(&sources, lines).unwrap();
     let variables =

@@ -155,9 +155,9 @@ async fn publish_check_shows_renamed_types_other_exchanges_and_compressed_bodies
         "  event_type  order.paid (renamed from App\\Message\\OrderPaid)\n",
         "  payload     {\"tenant\":7,\"eventId\":\"1\"}\n",
         "  source      Shop:OrderPaid (published to Shop:OrderPaid_delay)\n",
-        "(from the header type); rename it with the source's types\n",
+        "line 3: ignored: source messages: this installation does not know the event type",
     ] {
-        assert!(status == 1 && output.contains(expected), "{expected} in {output}");
+        assert!(status == 0 && output.contains(expected), "{expected} in {output}");
     }
 }
 

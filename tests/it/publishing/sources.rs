@@ -40,8 +40,12 @@ pub fn path(file: &NamedTempFile) -> &str {
     file.path().to_str().unwrap()
 }
 
-/// A file with one source on [`DOMAIN`] that has these fields besides.
+/// A file with one source that takes all messages of [`DOMAIN`], gives them random ids, and has these fields besides.
 fn source(fields: &str) -> NamedTempFile {
+    source_with_only(&format!("keys: ['#'], event_id: random, {fields}"))
+}
+
+fn source_with_only(fields: &str) -> NamedTempFile {
     file(&format!("sources: [{{exchange: {DOMAIN}, event_type: {{routing_key: true}}, {fields}}}]"))
 }
 
@@ -370,7 +374,7 @@ async fn publish_check_shows_what_the_messages_of_the_guide_would_become() {
         let (sources, messages) = (file(sources), file(messages));
         run(&["publish", "--check", "--file", path(&messages), "--sources-file", path(&sources)], &[TYPES]).await
     };
-    let ready = "sources: [{exchange: cloud.events, format: cloudevents, workspace: {body: /tenant}}]";
+    let ready = "sources: [{exchange: cloud.events, keys: ['#'], format: cloudevents, workspace: {body: /tenant}}]";
     // The files that the guide's commands write. `foreign.rs` tests its sources for frameworks.
     let files = GUIDE.split("<<'END'\n").skip(1).map(|rest| rest.split_once("END\n").unwrap().0);
     let [own, messages] = files.collect::<Vec<_>>()[..] else { panic!("a snippet is not tested") };
@@ -383,6 +387,40 @@ async fn publish_check_shows_what_the_messages_of_the_guide_would_become() {
     assert!(status == 1 && output.contains("line 1: no source has the exchange \"typo\""), "{output}");
     let (_, output) = check(own, r#"{"routing_key":"order.paid","body":{}}"#).await;
     assert!(output.contains("line 1: warning: no entry of keys matches \"order.paid\""), "{output}");
+}
+
+#[tokio::test]
+async fn a_source_that_does_not_say_what_it_takes_is_refused() {
+    for (fields, expected) in [
+        ("event_id: random", "keys: is missing; customers get whatever the keys let in"),
+        ("keys: ['#']", "event_id: is missing"),
+    ] {
+        let sources = source_with_only(&format!("workspace: {{body: /tenant/id}}, {fields}"));
+        let (status, output) = run(&["openapi"], &[(FILE, path(&sources))]).await;
+        assert!(status == 2 && output.contains("line 1 ") && output.contains(expected), "{output}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_source_can_pass_on_only_the_known_types_of_a_fanout_exchange_and_counts_the_others() {
+    let sources = source("workspace: {body: /tenant/id}, payload: {body: /data}, unknown_types: ignore");
+    let service = start(&[], &[(FILE, path(&sources)), ("RECADERO_PRESET", "general")]).await;
+    let receiver = Receiver::ok().await;
+    service.connect("7", &receiver.url()).await;
+    declare(&service.rabbit, DOMAIN, ExchangeKind::Fanout).await;
+    until_routed(&service, "user.password_reset_requested", "internal").await;
+    until_routed(&service, "billing.paid", "known").await;
+    service.publisher.event("cart.left", "7", "own", b"{}").await;
+    let types: Vec<_> = delivered(&receiver, 2).await.into_iter().map(|[_, event_type, _]| event_type).collect();
+    assert_eq!(types, ["billing.paid", "cart.left"], "the preset still accepts any type on Recadero's own exchange");
+    until("it is counted", TIMEOUT, async || metric(&service.process, "recadero_events_ignored_total").await == 1.0)
+        .await;
+    until("the console names it", TIMEOUT, async || {
+        crate::operations::roles::page_for_operators(&service.process).await.contains("user.password_reset_requested")
+    })
+    .await;
+    until_rejected(&service, 0).await;
 }
 
 #[tokio::test]
@@ -401,7 +439,7 @@ async fn a_thousand_keys_are_all_bound_and_then_only_a_few_at_a_time() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     declare(&rabbit, DOMAIN, ExchangeKind::Topic).await;
     let keys: Vec<_> = (0..KEYS).map(|number| format!("counted.{number}")).collect();
-    let sources = source(&format!("keys: [{}], workspace: {{header: customer}}", keys.join(", ")));
+    let sources = source_with_only(&format!("keys: [{}], event_id: random, workspace: {{header: customer}}", keys.join(", ")));
     let (url, bindings) = counting(rabbit.url(), b"counted.").await;
     let variables = [("RECADERO_REDIS_URL", &*redis.url()), ("RECADERO_AMQP_URL", &url), (FILE, path(&sources))];
     let process = Process::serve(&variables).await;

@@ -4,4 +4,4 @@ secrets:
   redis-url: redis://redis.cache:6379
   admin-tokens: 0123456789abcdef0123456789abcdef
 config: {sources-file: /etc/recadero/sources.yaml}
-sources: [{exchange: a, format: nestjs, workspace: {value: acme}}]
+sources: [{exchange: a, keys: [b], format: cloudevents, workspace: {value: acme}}]

@@ -8,5 +8,7 @@ sources:
     keys: ["message.#"]
     workspace: {routing_key: 2}
     event_type: {body: /type}
+    event_id: random
+    unknown_types: ignore
     payload: {body: /data}
 topology: {enabled: true}

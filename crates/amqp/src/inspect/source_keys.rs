@@ -43,7 +43,7 @@ pub async fn inspect_source_keys(url: &AmqpUrl, sources: &Sources, management_ur
     inspect.await.unwrap_or_else(|reason| skipped("keys of sources", &reason))
 }
 
-fn judge(Source { exchange, keys, .. }: &Source, kind: &str, alternate: Option<&str>) -> Vec<Finding> {
+fn judge(Source { exchange, keys, mapping }: &Source, kind: &str, alternate: Option<&str>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut add = |severity, text| findings.push(Finding::new(severity, SUBJECT, format!("source {exchange}: {text}")));
     let ignores_keys = matches!(kind, "fanout" | "headers");
@@ -57,7 +57,9 @@ fn judge(Source { exchange, keys, .. }: &Source, kind: &str, alternate: Option<&
         );
     }
     if ignores_keys && keys.iter().any(|key| key != "#" && !key.is_empty()) {
-        add(Severity::Warning, format!("a {kind} exchange ignores keys, so all of its messages arrive"));
+        let advice =
+            if mapping.ignores_unknown_types() { "" } else { "; to pass on only your types, add unknown_types: ignore" };
+        add(Severity::Warning, format!("a {kind} exchange ignores keys, so all of its messages arrive{advice}"));
     }
     if let Some(alternate) = alternate.filter(|_| ignores_keys || kind == "topic" && keys.iter().any(|key| key == "#"))
     {

@@ -213,7 +213,8 @@ pub fn reject_unknown_type(event_type: &str, types: &EventTypes) -> Rejection {
     let detail = format!("this installation does not accept the event type {}", quoted(event_type));
     RejectReason::UnknownEventType.with_detail(match types.unknown() {
         UnknownEventTypes::Accept => format!("{detail}; {EVENT_TYPE_RULE}"),
-        UnknownEventTypes::Reject | UnknownEventTypes::Ignore => detail,
+        UnknownEventTypes::Reject => detail,
+        UnknownEventTypes::Ignore => format!("this installation does not know the event type {}", quoted(event_type)),
     })
 }
 

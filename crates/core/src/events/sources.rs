@@ -14,6 +14,8 @@ mod origin;
 
 pub use self::mapping::{Format, Mapping, Origins};
 pub use self::origin::{Origin, Property};
+use super::event::Rejection;
+use super::event_types::UnknownEventTypes;
 use super::message::Message;
 
 /// All sources of an installation, in the order of their file.
@@ -51,6 +53,14 @@ impl Sources {
     /// Whether a source has this exchange, or lists it in `published_to`.
     pub fn has_exchange(&self, exchange: &str) -> bool {
         self.0.iter().any(|source| source.exchange == exchange || source.mapping.is_published_to(exchange))
+    }
+
+    /// Whether a message with this rejection is discarded instead of rejected. `unknown` is the installation's choice,
+    /// which the message's source can replace.
+    pub fn discards(&self, message: &Message, rejection: &Rejection, unknown: UnknownEventTypes) -> bool {
+        let is_ignored_by_source = self.of(message).is_some_and(|source| source.mapping.ignores_unknown_types());
+        let unknown = if is_ignored_by_source { UnknownEventTypes::Ignore } else { unknown };
+        unknown.discards(rejection)
     }
 
     /// The source of a message: the first one of its exchange with a key that matches, or else the first one of its

@@ -1,4 +1,4 @@
-//! The event types that routers have discarded (`RECADERO_UNKNOWN_EVENT_TYPES=ignore`), for operators.
+//! The event types that routers have discarded because they are unknown, for operators.
 //!
 //! Each is a text in one of [`TYPES_MAX`] slots of the [`EphemeralStore`]. That bounds the list, and a type that no longer
 //! arrives leaves it by itself.

@@ -75,17 +75,28 @@ pub struct Mapping {
     types: BTreeMap<String, EventType>,
     /// Patterns of other exchanges whose messages reach the source.
     published_to: Vec<String>,
+    /// Whether messages of unknown types are ignored, whatever the installation does with such events.
+    ignores_unknown_types: bool,
 }
 
 impl Format {
     /// Where this format has the parts of an event.
     pub fn origins(self, workspace: Origin) -> Origins {
         let body = |name| Origin::Body(Pointer::root().member(name));
-        let (event_type, event_id, order_key) = match self {
-            Self::CloudEvents => (body("type"), Some(body("id")), Some(body("subject"))),
-            Self::NestJs => (body("pattern"), None, None),
+        let (event_type, order_key) = match self {
+            Self::CloudEvents => (body("type"), Some(body("subject"))),
+            Self::NestJs => (body("pattern"), None),
         };
-        Origins { workspace, event_type, event_id, order_key, payload: Pointer::root().member("data") }
+        let payload = Pointer::root().member("data");
+        Origins { workspace, event_type, event_id: self.event_id(), order_key, payload }
+    }
+
+    /// Where this format has the id of an event, if it has one.
+    pub fn event_id(self) -> Option<Origin> {
+        match self {
+            Self::CloudEvents => Some(Origin::Body(Pointer::root().member("id"))),
+            Self::NestJs => None,
+        }
     }
 }
 
@@ -107,6 +118,7 @@ impl Mapping {
             reads_binary_mode: false,
             types: BTreeMap::new(),
             published_to: Vec::new(),
+            ignores_unknown_types: false,
         }
     }
 
@@ -141,6 +153,26 @@ impl Mapping {
     #[must_use]
     pub fn with_published_to(self, published_to: Vec<String>) -> Self {
         Self { published_to, ..self }
+    }
+
+    /// Sets whether messages of unknown types are ignored, whatever the installation does with such events.
+    #[must_use]
+    pub fn with_unknown_types_ignored(self, ignores_unknown_types: bool) -> Self {
+        Self { ignores_unknown_types, ..self }
+    }
+
+    /// Whether only messages of known types are passed on, even if the installation accepts others.
+    pub fn ignores_unknown_types(&self) -> bool {
+        self.ignores_unknown_types
+    }
+
+    /// The types of an installation, as they apply to this mapping.
+    pub fn applicable_types<'a>(&self, types: &'a EventTypes) -> Cow<'a, EventTypes> {
+        if self.ignores_unknown_types {
+            Cow::Owned(types.clone().with_unknown(UnknownEventTypes::Ignore))
+        } else {
+            Cow::Borrowed(types)
+        }
     }
 
     /// Whether messages have no id, so that a redelivered one is not recognised.
@@ -214,6 +246,7 @@ impl Mapping {
         max_bytes: usize,
         new_id: impl FnOnce() -> EventId,
     ) -> Result<Event, Rejection> {
+        let types = &*self.applicable_types(types);
         let attributes = self.attributes(message);
         // If the type is not in the body, an ignored message need not be JSON.
         if types.unknown() == UnknownEventTypes::Ignore
@@ -310,7 +343,7 @@ impl Source {
     }
 
     /// Converts a message of this source to an event. `max_bytes` is the maximum size of the whole body. `new_id` is
-    /// called if the source has no `event_id`.
+    /// called if the source's ids are random.
     pub fn decode(
         &self,
         message: &Message,
