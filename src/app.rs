@@ -332,6 +332,7 @@ fn router(queue: usize, options: &Options, components: &Components, announcer: A
         router_options,
     )
     .with_share_of_queues(&options.name)
+    .with_clock(components.clock.clone())
     .with_id_conflicts(options.policy.id_conflicts)
     .with_ephemeral_store(components.store.clone())
     .with_unrouted_events(options.policy.keeps_unrouted_events())

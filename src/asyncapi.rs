@@ -15,7 +15,8 @@ use recadero_core::ids::{EVENT_ID_PATTERN, EventType, WORKSPACE_PATTERN};
 use recadero_core::message::{CONTACT_HEADER, SOURCE_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
 use recadero_core::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
 use recadero_core::rejects::{
-    DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED, REPAIRED_HEADER, USER_HEADER,
+    DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED, REJECTED_AT_HEADER, REPAIRED_HEADER,
+    USER_HEADER,
 };
 use recadero_core::reporting::audit::AuditAction;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason, NoticeKind, WarningReason};
@@ -320,6 +321,11 @@ fn rejected_headers() -> Value {
                 "enum": RejectReason::ALL.map(RejectReason::as_str),
             },
             DETAIL_HEADER: text("An explanation of the reason, in one line."),
+            REJECTED_AT_HEADER: {
+                "description": "When the message was first rejected, in Unix milliseconds. 0 if that is unknown. A \
+                    replayed message keeps it.",
+                "type": "integer",
+            },
             SOURCE_HEADER: text("The exchange that the message was published to, unless that is Recadero's own."),
             USER_HEADER: text("The published message's `user_id`."),
             EXPIRATION_HEADER: text("The published message's `expiration`."),

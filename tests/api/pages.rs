@@ -5,7 +5,7 @@ mod errors;
 mod event_list;
 pub mod events;
 mod general_wording;
-mod lists;
+pub mod lists;
 mod notices;
 pub mod outage;
 mod platform;

@@ -6,6 +6,8 @@ use recadero::message::{Message, Tag};
 use recadero::publisher::{OutgoingMessage, Publisher};
 use recadero_core::events::event::RejectReason;
 use recadero_core::ids::{EventId, EventType, WorkspaceId};
+use recadero_core::message::FieldValue;
+use recadero_core::rejects::REJECTED_AT_HEADER;
 use serde_json::{Value, json};
 
 use crate::service::{EVENT_BYTES_MAX, EXCHANGE, Service, StoreKind};
@@ -198,7 +200,10 @@ async fn one_or_all_rejected_messages_are_replayed(kind: StoreKind) {
     let [message] = &messages[..] else { panic!("{messages:?}") };
     assert_eq!((message.routing_key.as_str(), &message.body[..]), ("order.lost", &b"{\"n\":2}"[..]));
     let headers: Vec<_> = message.properties.headers.clone().into_iter().collect();
-    assert_eq!(headers, [("workspace_id".to_owned(), "acme".into())]);
+    assert_eq!(
+        headers,
+        [(REJECTED_AT_HEADER.to_owned(), FieldValue::Int64(0)), ("workspace_id".to_owned(), "acme".into())]
+    );
     assert!(
         replay(json!({"id": third["id"]})).await.problem().starts_with("404 not_found "),
         "it was replayed already"

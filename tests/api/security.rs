@@ -4,6 +4,7 @@ mod access;
 mod audit;
 mod client_limits;
 mod destinations;
+mod erased_rejects;
 mod erasure;
 mod responses;
 mod staff;

@@ -3,6 +3,7 @@
 mod attack_fixture;
 mod disclosure;
 mod encryption;
+mod erased_rejects;
 mod erasure;
 mod fairness;
 mod public_port;

@@ -9,7 +9,7 @@ use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use recadero_core::message::{CONTACT_HEADER, SOURCE_HEADER, WORKSPACE_HEADER};
 use recadero_core::rejects::{
-    DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REPAIRED_HEADER, USER_HEADER,
+    DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED_AT_HEADER, REPAIRED_HEADER, USER_HEADER,
 };
 
 /// Bytes of a frame besides the properties: type, channel, size and end; class, weight, body size and flags.
@@ -21,8 +21,15 @@ const OMITTED_BYTES: usize = 4 * NAMES_CHARS_MAX + 32;
 /// Bytes that stay free for the headers that RabbitMQ adds to a delivery. Most clients refuse a frame that is too large.
 const RESERVED_BYTES: usize = 128;
 /// Headers that are removed last, unless they have more than [`NEEDED_BYTES_MAX`], which no valid one has.
-const NEEDED: [&str; 6] =
-    [WORKSPACE_HEADER, CONTACT_HEADER, SOURCE_HEADER, USER_HEADER, EXPIRATION_HEADER, REPAIRED_HEADER];
+const NEEDED: [&str; 7] = [
+    WORKSPACE_HEADER,
+    CONTACT_HEADER,
+    SOURCE_HEADER,
+    USER_HEADER,
+    EXPIRATION_HEADER,
+    REPAIRED_HEADER,
+    REJECTED_AT_HEADER,
+];
 const NEEDED_BYTES_MAX: usize = 512;
 
 /// Removes the largest headers until the properties fit into a frame of this size. 0 means no limit.

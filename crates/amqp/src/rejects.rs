@@ -12,8 +12,10 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use recadero_core::events::sources::Sources;
 use recadero_core::message::Message;
-use recadero_core::publisher::{BrokerError, Publisher};
-use recadero_core::rejects::{RejectedMessages, ReplayResult, Summarize, Summary, id, restore};
+use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
+use recadero_core::rejects::{
+    RejectedMessages, ReplayError, ReplayFilter, ReplayResult, Summarize, Summary, id, restore,
+};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -75,39 +77,58 @@ impl AmqpRejectedMessages {
         messages.release(&self.link).await;
         listed
     }
+}
 
-    async fn replay_one(&self, held: &mut HeldMessages, exchange: &str, wanted: &str) -> Result<usize, BrokerError> {
-        while let Some(message) = held.next().await? {
+/// One step of a replay.
+struct Replay<'a> {
+    held: &'a mut HeldMessages,
+    publisher: &'a dyn Publisher,
+    exchange: &'a str,
+    filter: &'a dyn ReplayFilter,
+    result: ReplayResult,
+}
+
+impl Replay<'_> {
+    async fn one(&mut self, wanted: &str) -> Result<(), ReplayError> {
+        while let Some(message) = self.held.next().await? {
             if id(&message) == wanted {
-                self.publisher.publish(vec![restore(&message, exchange)]).await?;
-                held.remove_last(1).await?;
-                return Ok(1);
+                return self.finish(vec![restore(&message, self.exchange)]).await;
             }
         }
-        Ok(0)
+        Ok(())
     }
 
-    async fn replay_first(&self, held: &mut HeldMessages, exchange: &str, limit: usize) -> Result<usize, BrokerError> {
-        let (started_at, mut count) = (Instant::now(), 0);
-        loop {
+    async fn first(&mut self, limit: usize) -> Result<(), ReplayError> {
+        let started_at = Instant::now();
+        while started_at.elapsed() < STEP_TIME_MAX {
             let (mut chunk, mut bytes) = (Vec::new(), 0);
-            while chunk.len() < CHUNK_MESSAGES_MAX.min(limit - count)
+            while chunk.len() < CHUNK_MESSAGES_MAX.min(limit - self.result.removed())
                 && bytes < CHUNK_BYTES_MAX
-                && let Some(message) = held.next().await?
+                && let Some(message) = self.held.next().await?
             {
                 bytes += message.memory_bytes();
-                chunk.push(restore(&message, exchange));
+                chunk.push(restore(&message, self.exchange));
             }
-            let chunk_len = chunk.len();
-            if chunk_len > 0 {
-                self.publisher.publish(chunk).await?;
-                held.remove_last(chunk_len).await?;
-                count += chunk_len;
+            if chunk.is_empty() {
+                break;
             }
-            if chunk_len == 0 || started_at.elapsed() >= STEP_TIME_MAX {
-                return Ok(count);
-            }
+            self.finish(chunk).await?;
         }
+        Ok(())
+    }
+
+    /// Publishes what the filter retains of the messages that were read last, and removes all of them from the queue.
+    async fn finish(&mut self, chunk: Vec<OutgoingMessage>) -> Result<(), ReplayError> {
+        let read = chunk.len();
+        let retained = self.filter.retain(chunk).await?;
+        let published = retained.len();
+        if published > 0 {
+            self.publisher.publish(retained).await?;
+        }
+        self.held.remove_last(read).await?;
+        self.result.count += published;
+        self.result.erased += read - published;
+        Ok(())
     }
 }
 
@@ -132,15 +153,23 @@ impl RejectedMessages for AmqpRejectedMessages {
         self.read((skip, limit), BODY_BYTES_MAX, |message| summarize(&message)).await
     }
 
-    async fn replay(&self, exchange: &str, id: Option<&str>, limit: usize) -> Result<ReplayResult, BrokerError> {
+    async fn replay(
+        &self,
+        exchange: &str,
+        id: Option<&str>,
+        limit: usize,
+        filter: &dyn ReplayFilter,
+    ) -> Result<ReplayResult, ReplayError> {
         let _guard = self.exclusive.lock().await;
         let mut messages = HeldMessages::open(&self.link, usize::MAX).await?;
-        let count = match id {
-            Some(id) => self.replay_one(&mut messages, exchange, id).await,
-            None => self.replay_first(&mut messages, exchange, limit).await,
+        let publisher = &*self.publisher;
+        let mut replay = Replay { held: &mut messages, publisher, exchange, filter, result: ReplayResult::default() };
+        let ended = match id {
+            Some(id) => replay.one(id).await,
+            None => replay.first(limit).await,
         };
-        let remaining = messages.available();
+        let result = ReplayResult { remaining: replay.held.available(), ..replay.result };
         messages.release(&self.link).await;
-        Ok(ReplayResult { count: count?, remaining })
+        ended.map(|()| result)
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use recadero_core::publisher::BrokerError;
+use recadero_core::rejects::ReplayError;
 use recadero_core::store::StoreError;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -183,6 +184,15 @@ impl From<BrokerError> for Problem {
             BrokerError::Refused(_) | BrokerError::Unroutable(_) => "RabbitMQ rejected it; try again later",
         };
         Self::new(Code::BrokerUnavailable, detail).with_reason(ProblemReason::BrokerUnavailable)
+    }
+}
+
+impl From<ReplayError> for Problem {
+    fn from(error: ReplayError) -> Self {
+        match error {
+            ReplayError::Broker(error) => error.into(),
+            ReplayError::Unchecked(cause) => StoreError::Unavailable(cause).into(),
+        }
     }
 }
 

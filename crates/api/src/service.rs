@@ -31,6 +31,7 @@ use crate::intake::publish::PublishLimiter;
 use crate::library::Api;
 use crate::serve::admit::Admission;
 use crate::setup::sample::{TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX};
+use crate::workspace::erasure::RECORDED_CONTACTS;
 use crate::{AdminTokens, ConsoleOptions, WorkspaceTokens};
 
 /// The operations and queries of one public port, with its limits.
@@ -76,6 +77,8 @@ pub(crate) struct Limiters {
     pub event_log: EventLogLimits,
     /// How often endpoints were enabled and disabled.
     pub switches: RateLimiter<WorkspaceId>,
+    /// How many erased contacts were recorded one by one.
+    pub recorded_contacts: RateLimiter<WorkspaceId>,
     /// Test events, test notices and challenges that are in progress.
     pub tests: KeyedPermits<WorkspaceId>,
 }
@@ -111,6 +114,7 @@ impl Service {
                 published: PublishLimiter::default(),
                 event_log: EventLogLimits::default(),
                 switches: RateLimiter::new(SWITCHES),
+                recorded_contacts: RateLimiter::new(RECORDED_CONTACTS),
                 tests: KeyedPermits::new(TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX),
             },
         }

@@ -83,6 +83,7 @@ pub mod condition_counts;
 pub mod damage;
 pub mod dropped_events;
 pub mod ephemeral;
+pub mod erasure_times;
 #[doc(hidden)]
 pub mod event_log;
 #[doc(hidden)]

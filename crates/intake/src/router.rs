@@ -31,6 +31,7 @@ use std::time::Duration;
 
 use recadero_core::backoff::Backoff;
 use recadero_core::broker::Broker;
+use recadero_core::clock::Clock;
 use recadero_core::events::event_types::{EventTypes, PlansByType};
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::publisher::BrokerError;
@@ -117,6 +118,7 @@ pub struct Router {
     crashes: Crashes,
     intake_health: Arc<IntakeHealth>,
     id_conflicts: IdConflicts,
+    clock: Clock,
     keeps_unrouted: bool,
     /// `None` if the router never takes its queue from another one.
     priority: Option<NonZeroU16>,
@@ -167,6 +169,7 @@ impl Router {
             crashes: Crashes::default(),
             intake_health,
             id_conflicts: IdConflicts::Reject,
+            clock: Clock::system(),
             keeps_unrouted: false,
             priority: None,
         }
@@ -176,6 +179,13 @@ impl Router {
     #[must_use]
     pub fn with_id_conflicts(mut self, id_conflicts: IdConflicts) -> Self {
         self.id_conflicts = id_conflicts;
+        self
+    }
+
+    /// Sets the clock that dates rejected messages.
+    #[must_use]
+    pub fn with_clock(mut self, clock: Clock) -> Self {
+        self.clock = clock;
         self
     }
 
@@ -332,6 +342,7 @@ impl Router {
                     rejecter,
                     unknown_types: self.options.types.unknown(),
                     event_bytes_max: self.options.event_bytes_max,
+                    clock: self.clock.clone(),
                     intake_health: Arc::clone(&self.intake_health),
                     telemetry: self.telemetry.clone(),
                 };

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use recadero_core::backoff::Backoff;
 use recadero_core::broker::{Broker, Subscription};
+use recadero_core::clock::Clock;
 use recadero_core::events::event_types::UnknownEventTypes;
 use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
@@ -45,6 +46,7 @@ pub(super) struct Context<'a> {
     pub(super) rejecter: &'a mut Rejecter,
     pub(super) unknown_types: UnknownEventTypes,
     pub(super) event_bytes_max: usize,
+    pub(super) clock: Clock,
     pub(super) intake_health: Arc<IntakeHealth>,
     pub(super) telemetry: Telemetry,
 }
@@ -189,15 +191,23 @@ impl<'a> Session<'a> {
             self.ignored.push(ignored.rejection.detail);
             self.is_ack_delayed = true;
         }
+        self.note_time(&mut rejected);
         self.context.rejecter.extend(rejected);
+    }
+
+    fn note_time(&self, rejected: &mut [Rejected]) {
+        for Rejected { message, .. } in rejected {
+            message.note_rejection(self.context.clock.unix_ms());
+        }
     }
 
     /// Publishes events that the store refuses, and returns once all of them are published or dead-lettered. Only then
     /// may later events of their workspaces be stored, because a refused event must not follow them.
-    pub(super) async fn reject_refused(&mut self, refused: Vec<Rejected>) -> Result<(), BrokerError> {
+    pub(super) async fn reject_refused(&mut self, mut refused: Vec<Rejected>) -> Result<(), BrokerError> {
         if refused.is_empty() {
             return Ok(());
         }
+        self.note_time(&mut refused);
         self.ack_delayed().await?;
         let messages: Vec<OutgoingMessage> =
             refused.iter().map(|refused| refused.message.to_rejected(&refused.rejection)).collect();

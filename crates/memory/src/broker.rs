@@ -15,7 +15,8 @@ use recadero_core::broker::{Broker, QueueDepth, Subscription};
 use recadero_core::message::{Message, Tag};
 use recadero_core::publisher::{BrokerError, OUTCOMES, OutgoingMessage, Publisher};
 use recadero_core::rejects::{
-    DEATH_REASON_HEADER, DEATH_REJECTED, REJECTED, RejectedMessages, ReplayResult, id, restore,
+    DEATH_REASON_HEADER, DEATH_REJECTED, REJECTED, RejectedMessages, ReplayError, ReplayFilter, ReplayResult, id,
+    restore,
 };
 use tokio::sync::Notify;
 
@@ -119,23 +120,28 @@ impl RejectedMessages for LocalBroker {
         Ok(self.0.state.lock().rejected.iter().skip(skip).take(limit).cloned().map(to_message).collect())
     }
 
-    async fn replay(&self, exchange: &str, wanted: Option<&str>, limit: usize) -> Result<ReplayResult, BrokerError> {
+    async fn replay(
+        &self,
+        exchange: &str,
+        wanted: Option<&str>,
+        limit: usize,
+        filter: &dyn ReplayFilter,
+    ) -> Result<ReplayResult, ReplayError> {
+        let all = self.rejected();
+        let is_wanted =
+            |message: &&OutgoingMessage| wanted.is_none_or(|wanted| id(&to_message((*message).clone())) == wanted);
+        let selected: Vec<_> = all.iter().filter(is_wanted).take(if wanted.is_some() { 1 } else { limit }).collect();
+        let restored = selected.iter().map(|message| restore(&to_message((*message).clone()), exchange)).collect();
+        let retained = filter.retain(restored).await?;
+        let count = retained.len();
+        self.0.publish(retained)?;
         let mut state = self.0.state.lock();
-        let all = std::mem::take(&mut state.rejected);
-        let (mut selected, mut remaining) = (Vec::new(), VecDeque::new());
-        for message in all {
-            let is_wanted = match wanted {
-                Some(wanted) => selected.is_empty() && id(&to_message(message.clone())) == wanted,
-                None => selected.len() < limit,
-            };
-            if is_wanted { selected.push(message) } else { remaining.push_back(message) }
+        for message in &selected {
+            if let Some(position) = state.rejected.iter().position(|rejected| rejected == *message) {
+                state.rejected.remove(position);
+            }
         }
-        let replayed = ReplayResult { count: selected.len(), remaining: remaining.len() };
-        state.rejected = remaining;
-        drop(state);
-        let messages = selected.iter().map(|message| restore(&to_message(message.clone()), exchange)).collect();
-        self.0.publish(messages)?;
-        Ok(replayed)
+        Ok(ReplayResult { count, erased: selected.len() - count, remaining: all.len() - selected.len() })
     }
 }
 

@@ -42,7 +42,8 @@ fn yaml_and_json_give_the_same_sources() {
 
 #[test]
 fn a_field_replaces_that_of_the_format() {
-    let text = "sources: [{exchange: a, keys: ['#'], format: cloudevents, workspace: {value: 007}, payload: {body: ''}}]";
+    let text =
+        "sources: [{exchange: a, keys: ['#'], format: cloudevents, workspace: {value: 007}, payload: {body: ''}}]";
     let sources = read_with(text, false, 1).unwrap();
     let origins = Origins {
         workspace: Origin::Value("007".to_owned()),

@@ -65,7 +65,7 @@ async fn add_webhook(service: &Service, url: &str) -> String {
     format!("{ENDPOINTS}/{}", created.body["id"].as_str().unwrap())
 }
 
-async fn sign_in_as_admin(service: &Service) -> Browser {
+pub async fn sign_in_as_admin(service: &Service) -> Browser {
     let mut admin = Browser::new(service);
     let response: HttpResponse = admin.post("/console/sign-in", &[("token", TOKEN)]).await;
     assert_eq!(response.status, 303, "{response:?}");

@@ -51,7 +51,9 @@ async fn rejected_messages_can_be_listed_repeatedly_and_replayed_after_a_fix() {
     let (_, listed) = run(&["rejected", "list", "--limit", "3", "--json"], &[amqp]).await;
     let objects: Vec<Value> = listed.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(objects, rejected(&service).await[..3]);
-    let (status, output) = run(&["rejected", "replay", "0000"], &[amqp]).await;
+    let redis_url = service.redis.url();
+    let redis = ("RECADERO_REDIS_URL", redis_url.as_str());
+    let (status, output) = run(&["rejected", "replay", "0000"], &[amqp, redis]).await;
     assert!(status == 1 && output.contains("no rejected message has the id \"0000\""), "{output}");
 
     assert_eq!(ids(&rejected(&service).await), published_ids);
@@ -60,7 +62,7 @@ async fn rejected_messages_can_be_listed_repeatedly_and_replayed_after_a_fix() {
     service.process.kill9();
     let fixed_process = service.start_another(&[EXTRA_EVENT_TYPE]).await;
     service.process = fixed_process;
-    let (status, output) = run(&["rejected", "replay", lines[2][0]], &[amqp]).await;
+    let (status, output) = run(&["rejected", "replay", lines[2][0]], &[amqp, redis]).await;
     assert_eq!((status, output.trim()), (0, "1 replayed"));
     let first = receiver.wait_for(1, TIMEOUT).await[0].clone();
     assert_eq!(first.header("webhook-id"), Some("2"));
@@ -88,7 +90,7 @@ async fn a_replay_that_rabbitmq_does_not_confirm_keeps_the_message() {
     // This exchange has no queues, so RabbitMQ returns the message.
     let amqp = ("RECADERO_AMQP_URL", service.rabbit.url());
     let nowhere = ["rejected", "replay", "--amqp-exchange", "recadero.outcomes"];
-    let (status, output) = run(&nowhere, &[amqp]).await;
+    let (status, output) = run(&nowhere, &[amqp, ("RECADERO_REDIS_URL", &service.redis.url())]).await;
     assert!(status == 1 && output.contains("no queue is bound"), "{output}");
     assert_eq!(ids(&rejected(&service).await), ["1"]);
 }

@@ -81,7 +81,7 @@ async fn usage_errors_and_failures_have_different_exit_statuses() {
         (2, &["listen", "--delay", "soon"]),
         (2, &["dev", "--http-addr", "0.0.0.0:0"]),
         (1, &["rejected", "list", "--amqp-url", &url]),
-        (1, &["rejected", "replay", "--amqp-url", &url]),
+        (1, &["rejected", "replay", "--amqp-url", &url, "--redis-url", &format!("redis://{closed_address}")]),
         (2, &["rejected", "list", "--limit", "0"]),
         (2, &["rejected"]),
         (1, &["health", "--ops-addr", &closed_address]),

@@ -439,7 +439,8 @@ async fn a_thousand_keys_are_all_bound_and_then_only_a_few_at_a_time() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     declare(&rabbit, DOMAIN, ExchangeKind::Topic).await;
     let keys: Vec<_> = (0..KEYS).map(|number| format!("counted.{number}")).collect();
-    let sources = source_with_only(&format!("keys: [{}], event_id: random, workspace: {{header: customer}}", keys.join(", ")));
+    let sources =
+        source_with_only(&format!("keys: [{}], event_id: random, workspace: {{header: customer}}", keys.join(", ")));
     let (url, bindings) = counting(rabbit.url(), b"counted.").await;
     let variables = [("RECADERO_REDIS_URL", &*redis.url()), ("RECADERO_AMQP_URL", &url), (FILE, path(&sources))];
     let process = Process::serve(&variables).await;

@@ -74,7 +74,7 @@ impl RawMessage {
     /// An event with any properties and headers. Its body names `id`, and is invalid now and then.
     pub fn random(id: &str, random: &mut StdRng) -> Self {
         // Recadero or RabbitMQ give a meaning to these.
-        const NAMES: [&str; 16] = [
+        const NAMES: [&str; 17] = [
             "workspace_id",
             "contact_id",
             "traceparent",
@@ -84,6 +84,7 @@ impl RawMessage {
             "x-delivery-count",
             "recadero-reason",
             "recadero-detail",
+            "recadero-rejected-at",
             "recadero-expiration",
             "recadero-user-id",
             "recadero-omitted",

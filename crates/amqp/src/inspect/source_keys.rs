@@ -57,8 +57,11 @@ fn judge(Source { exchange, keys, mapping }: &Source, kind: &str, alternate: Opt
         );
     }
     if ignores_keys && keys.iter().any(|key| key != "#" && !key.is_empty()) {
-        let advice =
-            if mapping.ignores_unknown_types() { "" } else { "; to pass on only your types, add unknown_types: ignore" };
+        let advice = if mapping.ignores_unknown_types() {
+            ""
+        } else {
+            "; to pass on only your types, add unknown_types: ignore"
+        };
         add(Severity::Warning, format!("a {kind} exchange ignores keys, so all of its messages arrive{advice}"));
     }
     if let Some(alternate) = alternate.filter(|_| ignores_keys || kind == "topic" && keys.iter().any(|key| key == "#"))

@@ -6,7 +6,8 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use recadero_core::message::Message;
-use recadero_core::rejects::{LIST_MAX, Summary, replay_all};
+use recadero_core::rejects::{LIST_MAX, ReplayResult, Summary, replay_all};
+use recadero_core::store::erasure_times::WithoutErased;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use utoipa::ToSchema;
@@ -25,7 +26,8 @@ const REPLAY_TIME_MAX: Duration = Duration::from_secs(12);
 pub struct RejectedView {
     /// The id for replaying the message. Equal messages have the same id.
     pub id: String,
-    /// Why the message was rejected: one of the reasons for rejected messages, or RabbitMQ's own.
+    /// Why the message was rejected: one of the reasons for rejected messages, or RabbitMQ's own. `erased` if its contact
+    /// was erased or its workspace deleted since.
     pub reason: String,
     /// An explanation of the reason, in one line.
     pub detail: String,
@@ -37,7 +39,7 @@ pub struct RejectedView {
     pub message_id: Option<String>,
     /// The size of the body, in bytes.
     pub body_bytes: usize,
-    /// The first KiB of the body.
+    /// The first KiB of the body. Empty if the reason is `erased`.
     pub body_excerpt: String,
 }
 
@@ -63,8 +65,20 @@ pub struct Replay {
 pub struct Replayed {
     /// The number of messages that were published again.
     pub replayed: usize,
+    /// The number of messages that were left out and discarded, because their contact was erased or their workspace deleted
+    /// after their rejection. Absent if there were none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub erased: Option<usize>,
     /// The number of messages that are left. Repeat the request to replay them.
     pub left: usize,
+}
+
+impl Replayed {
+    /// Whether no message has left the queue.
+    pub fn is_empty(&self) -> bool {
+        self.replayed == 0 && self.erased.is_none()
+    }
 }
 
 /// List rejected messages
@@ -99,7 +113,8 @@ pub async fn list(
 ///
 /// Publishes one rejected message again, or all that exist now, without the headers that say why they were rejected. A
 /// message is removed from the rejected ones only after RabbitMQ has confirmed it. If it is still invalid, it is
-/// rejected again. Requires an admin token.
+/// rejected again. A message is discarded instead if its contact was erased or its workspace deleted after its rejection.
+/// Requires an admin token.
 #[utoipa::path(
     post,
     path = "/v1/rejected/replay",
@@ -118,7 +133,7 @@ pub async fn replay(
     Body(replay): Body<Replay>,
 ) -> Result<Json<Replayed>, Problem> {
     let replayed = service.replay(replay.id.as_deref()).await?;
-    if replay.id.is_some() && replayed.replayed == 0 {
+    if replay.id.is_some() && replayed.is_empty() {
         return Err(Problem::new(Code::NotFound, "there is no rejected message with this id"));
     }
     Ok(Json(replayed))
@@ -130,17 +145,21 @@ impl Service {
         let sources = self.rejected_messages.sources();
         let summarize =
             |message: &Message| Summary::by_rules(message, sources, &self.event_types, self.event_bytes_max);
-        Ok(self.rejected_messages.summaries(skip, limit, &summarize).await?)
+        let mut summaries = self.rejected_messages.summaries(skip, limit, &summarize).await?;
+        self.erasure_times().hide_erased(&mut summaries).await?;
+        Ok(summaries)
     }
 
     /// Publishes one rejected message again, or all that exist now.
     pub async fn replay(&self, id: Option<&str>) -> Result<Replayed, Problem> {
-        if id.is_some() {
-            let replayed = self.rejected_messages.replay(&self.exchange, id, 1).await?;
-            return Ok(Replayed { replayed: replayed.count, left: 0 });
-        }
+        let messages = &*self.rejected_messages;
+        let filter = WithoutErased { times: self.erasure_times(), sources: messages.sources() };
         let begun = Instant::now();
-        let all = replay_all(&*self.rejected_messages, &self.exchange, || begun.elapsed() < REPLAY_TIME_MAX).await?;
-        Ok(Replayed { replayed: all.count, left: all.remaining })
+        let result = match id {
+            Some(_) => ReplayResult { remaining: 0, ..messages.replay(&self.exchange, id, 1, &filter).await? },
+            None => replay_all(messages, &self.exchange, &filter, || begun.elapsed() < REPLAY_TIME_MAX).await?,
+        };
+        let erased = (result.erased > 0).then_some(result.erased);
+        Ok(Replayed { replayed: result.count, erased, left: result.remaining })
     }
 }

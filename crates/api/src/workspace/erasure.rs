@@ -19,8 +19,11 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use recadero_core::clock::{millis, rfc3339};
 use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId, fnv1a};
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
+use recadero_core::rate_limiter::Rate;
+use recadero_core::store::Store;
 use recadero_core::store::archive::ERASURE_DEADLINE;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition};
+use recadero_core::store::erasure_times::ErasureTimes;
 use recadero_core::store::event_log::EventQuery;
 use recadero_core::store::journal::{Erased, Marked};
 use recadero_core::store::records::Endpoint;
@@ -38,6 +41,11 @@ pub const STEPS_MAX: usize = 1_000;
 
 /// How often the filter of a replay is changed if the replay progresses at the same time.
 const UPDATE_ATTEMPTS_MAX: usize = 8;
+
+/// How many erased contacts of a workspace a process records one by one: 10,000 at once, and then one a minute. Each record
+/// takes memory in the store for months. The units are seconds.
+pub(crate) const RECORDED_CONTACTS: Rate = Rate { per_second: 1, burst: 10_000 * RECORDED_CONTACT_UNITS };
+const RECORDED_CONTACT_UNITS: u32 = 60;
 
 /// How long an erasure waits to learn whether the archive has the contact.
 const LOOKUP_TIME_MAX: Duration = Duration::from_secs(3);
@@ -160,6 +168,7 @@ impl Service {
         if from.is_none() {
             // From here on, no replay brings back what the steps erase.
             marks.extend(self.erase_archived_events(workspace, &contacts).await?);
+            self.erase_rejected_messages(workspace, &contacts).await?;
         }
         let parts =
             (0..endpoints.len() * contacts.len()).map(|at| (&endpoints[at / contacts.len()], at % contacts.len()));
@@ -264,6 +273,23 @@ impl Service {
                 Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(2)))
             }
         }
+    }
+
+    pub(crate) fn erasure_times(&self) -> ErasureTimes<'_, dyn Store> {
+        ErasureTimes { store: &*self.store, now_ms: self.now_ms() }
+    }
+
+    /// Keeps the contacts' rejected messages from being replayed. Beyond [`RECORDED_CONTACTS`], that applies to all rejected
+    /// messages of the workspace: an erasure is neither refused nor incomplete, and no other workspace pays for it.
+    async fn erase_rejected_messages(&self, workspace: &WorkspaceId, contacts: &[ContactHash]) -> Result<(), Problem> {
+        let limiter = &self.limiters.recorded_contacts;
+        for contact in contacts {
+            match limiter.try_consume(workspace.clone(), RECORDED_CONTACT_UNITS, self.clock.monotonic()) {
+                Ok(()) => self.erasure_times().record_contact(workspace, *contact).await?,
+                Err(_) => self.erasure_times().record_workspace(workspace).await?,
+            }
+        }
+        Ok(())
     }
 
     async fn erase_archived_events(

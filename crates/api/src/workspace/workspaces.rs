@@ -477,6 +477,8 @@ impl Service {
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<DeletionReceipt, Problem> {
         let started_ms = self.now_ms();
         let endpoints = self.endpoint_ids(workspace).await?.len();
+        // This comes first, because a request that fails after the deletion finds no workspace when it is repeated.
+        self.erasure_times().record_workspace(workspace).await?;
         let deleted = self.store.delete_workspace(workspace).await?;
         let count = match deleted {
             Some(count) => count,

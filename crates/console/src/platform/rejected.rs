@@ -80,8 +80,11 @@ async fn replay(
 ) -> Result<Response, Problem> {
     let id = Some(form.get("id")).filter(|id| !id.is_empty());
     let done = service.replay(id).await?;
-    if id.is_some() && done.replayed == 0 {
+    if id.is_some() && done.is_empty() {
         return Err(problem::new(Code::NotFound, ProblemReason::RejectedEventNotFound));
     }
-    Ok(Flash::success((page.texts.rejected.replayed)(done.replayed, done.left)).redirect(&page, "/rejected"))
+    let texts = &page.texts.rejected;
+    let mut sentences = vec![(texts.replayed)(done.replayed, done.left)];
+    sentences.extend(done.erased.map(texts.erased));
+    Ok(Flash::success(sentences.join(" ")).redirect(&page, "/rejected"))
 }

@@ -184,7 +184,7 @@ pub fn decode(published: &PublishedMessage<'_>, types: &EventTypes, max_bytes: u
     let workspace = workspace(published.workspace_id)?;
     let id = event_id(published.message_id, document.event_id())?;
     let event_type = event_type(published.routing_key, document.event_type(), types)?;
-    let contact = contact(published.contact_id, &document);
+    let contact = contact(published.contact_id, Some(&document));
     let traceparent = published.traceparent.and_then(Traceparent::parse).map(|trace| trace.to_string().into());
     let body = Bytes::from(document.complete(event_type.as_str(), id.as_str()));
     Ok(Event { id, event_type, workspace, contact, traceparent, body })
@@ -262,7 +262,7 @@ pub fn reject_non_object(document: &Document) -> Rejection {
     RejectReason::NotAnObject.with_detail(format!("the body is JSON, but {type_name}; publish one object per message"))
 }
 
-fn workspace(header: Header<'_>) -> Result<WorkspaceId, Rejection> {
+pub(super) fn workspace(header: Header<'_>) -> Result<WorkspaceId, Rejection> {
     let invalid = |value: String| {
         RejectReason::InvalidWorkspaceId.with_detail(format!("the header workspace_id is {value}; {WORKSPACE_RULE}"))
     };
@@ -313,11 +313,11 @@ pub(super) fn event_type(routing_key: &str, in_body: Field<'_>, types: &EventTyp
     types.accept(routing_key).ok_or_else(|| reject_unknown_type(routing_key, types))
 }
 
-fn contact(header: Header<'_>, document: &Document) -> Option<ContactHash> {
+pub(super) fn contact(header: Header<'_>, document: Option<&Document>) -> Option<ContactHash> {
     match header {
         Header::Text(text) if !text.is_empty() => Some(ContactHash::of(text)),
         Header::Integer(number) => Some(ContactHash::of(&number.to_string())),
-        Header::Absent | Header::Text(_) | Header::Other => match document.contact_id() {
+        Header::Absent | Header::Text(_) | Header::Other => match document?.contact_id() {
             Field::Text(text) if !text.is_empty() => Some(ContactHash::of(&text)),
             Field::LoneSurrogate(json) => Some(ContactHash::of(&json)),
             Field::Number(number) => Some(ContactHash::of_number(number)),

@@ -12,7 +12,8 @@ use super::body::{Unpacked, unpack};
 use super::event::{self, Event, Header, PublishedMessage, RejectReason, Rejection};
 use super::event_types::EventTypes;
 use super::sources::Sources;
-use crate::ids::EventId;
+use crate::ids::{ContactHash, EventId, WorkspaceId};
+use crate::json;
 use crate::parsing::text::one_line;
 
 /// The header that contains the workspace's id.
@@ -132,6 +133,22 @@ impl Message {
                 source.mapping.identify(self, IDENTIFIED_BYTES_MAX).map(|id| Some(one_line(&id?, ID_CHARS_MAX)))
             }
         }
+    }
+
+    /// The workspace and the contact that the message's event would have, even if something else is wrong with it. A body of
+    /// more than `max_bytes` is not read.
+    pub fn workspace_and_contact(
+        &self,
+        sources: &Sources,
+        max_bytes: usize,
+    ) -> Option<(WorkspaceId, Option<ContactHash>)> {
+        if let Some(source) = sources.of(self) {
+            return source.mapping.workspace_and_contact(self, max_bytes);
+        }
+        let workspace = event::workspace(self.header(WORKSPACE_HEADER)).ok()?;
+        let body = unpack(&self.body, self.properties.content_encoding.as_deref(), max_bytes).ok();
+        let document = body.and_then(|body| json::compact(&body.bytes).ok());
+        Some((workspace, event::contact(self.header(CONTACT_HEADER), document.as_ref())))
     }
 
     /// Whether `body` is only the beginning of the body. Such a message must not be published again.

@@ -9,9 +9,15 @@
 //!   process fails, RabbitMQ returns them.
 //! - Replaying publishes a message first and acknowledges it afterwards. After a failure in between, the message exists
 //!   twice at worst, and the store recognises its id.
+//! - A message whose data was [erased](crate::store::erasure_times) since its rejection is acknowledged without being
+//!   published.
+
+mod subject;
 
 use async_trait::async_trait;
 
+pub use self::subject::Subject;
+use self::subject::{first_rejected_ms, time_header};
 use super::publisher::{BrokerError, OutgoingMessage};
 use crate::events::event::{Header, RejectReason, Rejection};
 use crate::events::event_types::EventTypes;
@@ -26,6 +32,8 @@ pub const REJECTED: &str = "recadero.rejected";
 pub const REASON_HEADER: &str = "recadero-reason";
 /// The header with a one-line explanation of a rejection.
 pub const DETAIL_HEADER: &str = "recadero-detail";
+/// The header with the time of a message's first rejection, in Unix ms. A replayed message keeps it.
+pub const REJECTED_AT_HEADER: &str = "recadero-rejected-at";
 /// The header that holds a rejected message's `expiration` property.
 pub const EXPIRATION_HEADER: &str = "recadero-expiration";
 /// The header that lists the headers that a rejected message lacks, because they were too large or unreadable.
@@ -87,8 +95,33 @@ pub trait RejectedMessages: Send + Sync {
     }
 
     /// Publishes messages to an exchange again, and removes them from the queue once that is confirmed. Takes at most
-    /// `limit` messages from the head of the queue, or only the one with this [`id`] among the first [`LIST_MAX`].
-    async fn replay(&self, exchange: &str, id: Option<&str>, limit: usize) -> Result<ReplayResult, BrokerError>;
+    /// `limit` messages from the head of the queue, or only the one with this [`id`] among the first [`LIST_MAX`]. Those
+    /// that the filter leaves out are only removed.
+    async fn replay(
+        &self,
+        exchange: &str,
+        id: Option<&str>,
+        limit: usize,
+        filter: &dyn ReplayFilter,
+    ) -> Result<ReplayResult, ReplayError>;
+}
+
+/// Decides which messages a replay publishes.
+#[async_trait]
+pub trait ReplayFilter: Sync {
+    /// Returns the [restored](restore) messages that may be published, in their order.
+    async fn retain(&self, messages: Vec<OutgoingMessage>) -> Result<Vec<OutgoingMessage>, ReplayError>;
+}
+
+/// Why a replay has stopped. The messages that it has not finished stay in the queue.
+#[derive(Debug, thiserror::Error)]
+pub enum ReplayError {
+    /// RabbitMQ has failed.
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+    /// The filter could not decide.
+    #[error("cannot tell which messages are erased, so the replay has stopped: {0}")]
+    Unchecked(String),
 }
 
 /// Reduces a message to what a listing shows.
@@ -110,11 +143,19 @@ pub struct Summary {
     pub body_bytes: usize,
     /// The first [`EXCERPT_BYTES`] of the body.
     pub body_excerpt: String,
+    pub subject: Option<Subject>,
 }
 
 impl Summary {
     /// Summarizes a message. `inferred` is the result of [`infer_rejection`], if the caller knows the rules.
-    pub fn of(message: &Message, inferred: Option<Rejection>) -> Self {
+    pub fn of(message: &Message, sources: &Sources, inferred: Option<Rejection>) -> Self {
+        let received = as_received(message, sources);
+        let workspace = if sources.of(&received).is_some() {
+            let [workspace, _] = received.identify(sources);
+            workspace
+        } else {
+            workspace(message)
+        };
         let excerpt = |bytes: &[u8]| String::from_utf8_lossy(&bytes[..bytes.len().min(EXCERPT_BYTES)]).into_owned();
         let (reason, detail) = match inferred {
             Some(Rejection { reason, detail }) => (reason.as_str().to_owned(), detail),
@@ -125,26 +166,35 @@ impl Summary {
             reason: excerpt(reason.as_bytes()),
             detail: excerpt(detail.as_bytes()),
             routing_key: message.routing_key.clone(),
-            workspace: workspace(message).map(|workspace| excerpt(workspace.as_bytes())),
+            workspace: workspace.map(|workspace| excerpt(workspace.as_bytes())),
             message_id: message.properties.message_id.clone(),
             body_bytes: message.body_bytes(),
             body_excerpt: excerpt(&message.body),
+            subject: Subject::of_received(&received, sources),
         }
     }
 
-    /// Summarizes a message by the rules of an installation. They tell the reason of a message that has no header for it,
-    /// and the workspace of a message of a source.
+    /// Summarizes a message by the rules of an installation. They tell the reason of a message that has no header for it.
     pub fn by_rules(message: &Message, sources: &Sources, types: &EventTypes, event_bytes_max: usize) -> Self {
-        let mut received = message.clone();
-        if let Some(exchange) = death_exchange(message).filter(|it| sources.has_exchange(it)) {
-            received.set_source(exchange.as_bytes());
-        }
-        let mut summary = Self::of(message, infer_with(&received, sources, types, event_bytes_max));
-        if sources.of(&received).is_some() {
-            [summary.workspace, _] = received.identify(sources);
-        }
-        summary
+        Self::of(message, sources, infer_with(&as_received(message, sources), sources, types, event_bytes_max))
     }
+
+    /// Replaces all that can quote the message's content.
+    pub fn erase(&mut self) {
+        "erased".clone_into(&mut self.reason);
+        "its contact was erased or its workspace deleted after the rejection; a replay discards it"
+            .clone_into(&mut self.detail);
+        self.body_excerpt.clear();
+    }
+}
+
+/// A rejected message with its source, which RabbitMQ leaves out when it dead-letters one.
+fn as_received(message: &Message, sources: &Sources) -> Message {
+    let mut received = message.clone();
+    if let Some(exchange) = death_exchange(message).filter(|it| sources.has_exchange(it)) {
+        received.set_source(exchange.as_bytes());
+    }
+    received
 }
 
 /// The result of one replay step.
@@ -152,8 +202,17 @@ impl Summary {
 pub struct ReplayResult {
     /// The number of messages that were published again.
     pub count: usize,
+    /// The number of messages that the filter has left out.
+    pub erased: usize,
     /// The number of messages left in the queue.
     pub remaining: usize,
+}
+
+impl ReplayResult {
+    /// The number of messages that have left the queue.
+    pub fn removed(&self) -> usize {
+        self.count + self.erased
+    }
 }
 
 /// Replays all messages that are in the queue at the start, as long as `should_continue` returns true. Messages that
@@ -161,14 +220,16 @@ pub struct ReplayResult {
 pub async fn replay_all(
     messages: &dyn RejectedMessages,
     exchange: &str,
+    filter: &dyn ReplayFilter,
     should_continue: impl Fn() -> bool,
-) -> Result<ReplayResult, BrokerError> {
-    let mut all = messages.replay(exchange, None, REPLAY_STEP).await?;
+) -> Result<ReplayResult, ReplayError> {
+    let mut all = messages.replay(exchange, None, REPLAY_STEP, filter).await?;
     while all.remaining > 0 && should_continue() {
-        let step = messages.replay(exchange, None, REPLAY_STEP.min(all.remaining)).await?;
+        let step = messages.replay(exchange, None, REPLAY_STEP.min(all.remaining), filter).await?;
         all.count += step.count;
+        all.erased += step.erased;
         // Another client may have taken the rest.
-        all.remaining = if step.count == 0 { 0 } else { all.remaining - step.count };
+        all.remaining = if step.removed() == 0 { 0 } else { all.remaining - step.removed() };
     }
     Ok(all)
 }
@@ -321,11 +382,12 @@ impl Message {
 }
 
 /// Rebuilds the message as it was published originally, for Recadero's own exchange. A message of a source keeps the
-/// headers that its mapping needs there.
+/// headers that its mapping needs there. Every message keeps the time of its first rejection, in case there is another.
 pub fn restore(message: &Message, exchange: &str) -> OutgoingMessage {
     let user_header = |user: &str| (USER_HEADER.to_owned(), FieldValue::from(user));
     let mut properties = message.properties.clone();
     properties.headers.retain(|name, _| !ADDED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
+    properties.headers.insert(REJECTED_AT_HEADER.to_owned(), time_header(first_rejected_ms(message).unwrap_or(0)));
     properties.user_id = None;
     if let Some(source) = death_exchange(message).filter(|it| !it.is_empty() && *it != exchange) {
         properties.headers.insert(SOURCE_HEADER.to_owned(), source.into());

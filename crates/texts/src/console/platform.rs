@@ -150,6 +150,10 @@ texts! {
         bytes(bytes: usize) { en: format!("{bytes} bytes"), es: format!("{bytes} bytes") }
         replay { en: "Resend", es: "Reenviar" }
         replay_all { en: "Resend all", es: "Reenviar todos" }
+        erased(erased: usize) {
+            en: format!("{} left out and discarded: the contact was erased, or the workspace deleted.", En.events(erased as u64)),
+            es: format!("Eventos descartados porque se borró su contacto o se eliminó su espacio de trabajo: {erased}."),
+        }
         replayed(replayed: usize, remaining: usize) {
             match remaining {
                 0 => {

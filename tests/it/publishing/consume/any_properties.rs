@@ -110,12 +110,13 @@ async fn odd_messages_among_the_rejected_ones_can_be_listed_and_replayed() {
     }
     let rows = until_listed(&service, 5).await;
     assert_eq!(listed(&service).await, rows);
-    let amqp = [("RECADERO_AMQP_URL", service.rabbit.url())];
-    let (status, output) = run(&["rejected", "list"], &amqp).await;
+    let redis_url = service.redis.url();
+    let servers = [("RECADERO_AMQP_URL", service.rabbit.url()), ("RECADERO_REDIS_URL", &redis_url)];
+    let (status, output) = run(&["rejected", "list"], &servers).await;
     assert_eq!((status, output.lines().count()), (0, 5), "{output}");
     // RabbitMQ returns the message, because this exchange has no queues.
     let id = rows[2]["id"].as_str().unwrap();
-    let (status, output) = run(&["rejected", "replay", "--amqp-exchange", "recadero.outcomes", id], &amqp).await;
+    let (status, output) = run(&["rejected", "replay", "--amqp-exchange", "recadero.outcomes", id], &servers).await;
     assert!(status == 1 && output.contains("no queue is bound"), "{output}");
 
     assert_eq!(service.call("POST", "/v1/rejected/replay", json!({})).await, json!({"replayed": 5, "left": 0}));

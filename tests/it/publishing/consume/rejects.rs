@@ -90,6 +90,7 @@ async fn every_invalid_message_is_rejected_with_its_properties_and_body_unchange
         assert_eq!(text(table.remove("recadero-reason")), reason);
         let detail = text(table.remove("recadero-detail"));
         assert!(!detail.is_empty() && !detail.contains('\n'), "{reason}: {detail:?}");
+        assert!(matches!(table.remove("recadero-rejected-at"), Some(AMQPValue::LongLongInt(1..))), "{reason}");
         assert_eq!(text(table.remove("recadero-expiration")), "3600000", "{reason}");
         assert_eq!(message.properties.clone().with_headers(table.into()), properties, "{reason}");
         assert_eq!((message.routing_key.as_str(), &message.data[..]), (key, body), "{reason}");

@@ -198,6 +198,18 @@ impl Mapping {
         })
     }
 
+    /// The workspace and the contact of a message, even if something else is wrong with it.
+    pub fn workspace_and_contact(
+        &self,
+        message: &Message,
+        body_bytes_max: usize,
+    ) -> Option<(WorkspaceId, Option<ContactHash>)> {
+        self.inspect(message, body_bytes_max, |body| {
+            let workspace = WorkspaceId::parse(&self.workspace.read(message, body).into_text()?)?;
+            Some((workspace, self.contact(message, body)))
+        })
+    }
+
     /// The type that a message names, before it is renamed.
     pub fn published_type(&self, message: &Message, body_bytes_max: usize) -> Option<String> {
         self.type_outside_body(message, self.attributes(message).as_ref()).map(Cow::into_owned).or_else(|| {
@@ -207,7 +219,7 @@ impl Mapping {
 
     /// The text of a message's order key, for people. The message must have been accepted.
     pub fn order_key(&self, message: &Message) -> Option<String> {
-        self.inspect(message, usize::MAX, |body| Some(self.read_order_key(message, body?).into_text()?.into_owned()))
+        self.inspect(message, usize::MAX, |body| Some(self.read_order_key(message, body).into_text()?.into_owned()))
             .filter(|text| !text.is_empty())
     }
 
@@ -269,11 +281,7 @@ impl Mapping {
         let event_type = self.event_type(message, body, types)?;
         let workspace = self.workspace(message, body)?;
         let id = if self.generates_ids() { new_id() } else { event_id(&self.event_id, message, body)? };
-        let contact = match self.read_order_key(message, body) {
-            Value::Text(text) if !text.is_empty() => Some(ContactHash::of(&text)),
-            Value::Number(number) => Some(ContactHash::of_number(number)),
-            Value::Text(_) | Value::Missing | Value::Other => None,
-        };
+        let contact = self.contact(message, Some(body));
         let parse = |value: Value<'_>| Traceparent::parse(&value.into_text()?);
         let traceparent = parse(origin::header(message, TRACEPARENT_HEADER))
             .or_else(|| parse(self.traceparent.as_ref()?.read(message, Some(body))))
@@ -307,10 +315,18 @@ impl Mapping {
         })
     }
 
-    fn read_order_key<'a>(&'a self, message: &'a Message, body: &'a Lookup<'_>) -> Value<'a> {
+    fn contact(&self, message: &Message, body: Option<&Lookup<'_>>) -> Option<ContactHash> {
+        match self.read_order_key(message, body) {
+            Value::Text(text) if !text.is_empty() => Some(ContactHash::of(&text)),
+            Value::Number(number) => Some(ContactHash::of_number(number)),
+            Value::Text(_) | Value::Missing | Value::Other => None,
+        }
+    }
+
+    fn read_order_key<'a>(&'a self, message: &'a Message, body: Option<&'a Lookup<'_>>) -> Value<'a> {
         match self.has_contact.then(|| origin::header(message, CONTACT_HEADER)) {
             Some(Value::Text(text)) if !text.is_empty() => Value::Text(text),
-            _ => self.order_key.read(message, Some(body)),
+            _ => self.order_key.read(message, body),
         }
     }
 

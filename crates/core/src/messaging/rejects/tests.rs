@@ -63,7 +63,8 @@ fn a_rejected_message_keeps_its_properties_and_carries_two_of_them_as_headers() 
 
 #[test]
 fn a_message_is_restored_as_it_was_published() {
-    let message = published_message(b"{");
+    let mut message = published_message(b"{");
+    message.note_rejection(5_000);
     let rejected = rejected_message(&message);
     assert_eq!((reason(&rejected), detail(&rejected)), ("not_json".to_owned(), "why".to_owned()));
     let again = restore(&rejected, "events");
@@ -106,6 +107,28 @@ fn the_latest_reason_of_rabbitmq_counts() {
     let deaths = FieldValue::Array(vec![death(DEATH_REJECTED), death(DEATH_EXPIRED)]);
     message.properties.headers.insert(DEATHS_HEADER.to_owned(), deaths);
     assert_eq!(reason(&message), "rejected");
+}
+
+#[test]
+fn the_time_of_the_first_rejection_outlasts_replays() {
+    let rejected_ms =
+        |message: &Message| Subject::of(&restore(message, "events"), Sources::none()).unwrap().rejected_ms;
+    let rejected_again = |message: &Message| {
+        let mut replayed = Message { properties: restore(message, "events").properties, ..message.clone() };
+        replayed.note_rejection(9_000);
+        rejected_message(&replayed)
+    };
+    let without_time = rejected_message(&published_message(b"{"));
+    let mut by_router = published_message(b"{");
+    by_router.note_rejection(5_001);
+    let mut by_rabbitmq = published_message(b"{");
+    let death = [("reason".to_owned(), DEATH_EXPIRED.into()), ("time".to_owned(), FieldValue::Timestamp(7))];
+    let deaths = FieldValue::Array(vec![FieldValue::Table(death.into())]);
+    by_rabbitmq.properties.headers.insert(DEATHS_HEADER.to_owned(), deaths);
+    for (message, expected) in [(without_time, 0), (rejected_message(&by_router), 5_001), (by_rabbitmq, 7_000)] {
+        assert_eq!(rejected_ms(&message), expected);
+        assert_eq!(rejected_ms(&rejected_again(&message)), expected);
+    }
 }
 
 #[test]
