@@ -184,8 +184,6 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         Command::Export(options) => super::block_on(async {
             let mut workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
             workspaces.iter_mut().for_each(Workspace::leave_out_unset_limits);
-            let mut workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
-            workspaces.iter_mut().for_each(Workspace::leave_out_unset_limits);
             let mut endpoints = workspaces.iter().flat_map(|workspace| workspace.endpoints.iter().flatten());
             if endpoints.any(|endpoint| Url::parse(&endpoint.url).is_ok_and(|url| is_masked(&url))) {
                 eprintln!(
@@ -201,8 +199,8 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 /// Applies a file to an API in this process.
 pub async fn apply_endpoints(file: &Path, api: Url, token: &str) -> anyhow::Result<()> {
     let client = Client::direct(api, ApiToken::parse(token)?)?;
-    apply(&client, &Run { file: file.to_owned(), dry_run: false, prune: false, move_credentials: false, json: false }).await
-    apply(&client, &Run { file: file.to_owned(), dry_run: false, move_credentials: false, json: false }).await
+    apply(&client, &Run { file: file.to_owned(), dry_run: false, prune: false, move_credentials: false, json: false })
+        .await
 }
 
 async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
@@ -220,7 +218,6 @@ async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
             "warning: {name}: line {line}: the value ends before #, which begins a comment; put it in single quotes"
         );
     }
-    let Checked { mut steps, faults } = check::check(client, &file).await?;
     let Checked { mut steps, faults } = check::check(client, &file, options.move_credentials).await?;
     refuse_faults(&name, &document, faults)?;
     if !options.prune {

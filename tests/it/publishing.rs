@@ -6,4 +6,4 @@ pub mod event_catalogue;
 mod foreign;
 mod intake_stopped;
 mod rejects;
-mod sources;
+pub mod sources;

@@ -13,7 +13,7 @@ use recadero_core::backoff::Backoff;
 use recadero_core::broker::{Broker, Subscription};
 use recadero_core::clock::Clock;
 use recadero_core::events::event_types::UnknownEventTypes;
-use recadero_core::message::{Message, Tag};
+use recadero_core::message::Message;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::publisher::{BrokerError, OutgoingMessage};
 use recadero_core::store::StoreError;

@@ -200,10 +200,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Events arrive, but Redis has no workspace at all.
+          summary: Events wait, because Redis never had a workspace.
           description: >-
-            {{ $labels.job }} acknowledges and discards every event as unmatched. The address or the prefix is wrong,
-            or Redis has lost its data while no process ran.
+            {{ $labels.job }} leaves all events in RabbitMQ. The installation is new, the address or the prefix of Redis is
+            wrong, or Redis has lost its data while no process ran.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorewithoutworkspaces
       - alert: RecaderoTopologyMissing
         expr: max by (namespace, job) (recadero_topology_missing{job="recadero"}) > 0

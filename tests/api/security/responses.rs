@@ -15,7 +15,7 @@ promises! {
 }
 
 fn answer(service: &Service, status: u16, body: &str) {
-    *service.receivers.answer.lock() = AttemptResult::Response { status, excerpt: body.to_owned() };
+    *service.receivers.answer.lock().unwrap() = AttemptResult::Response { status, excerpt: body.to_owned() };
 }
 
 async fn send_test(service: &Service, path: &str) -> Value {

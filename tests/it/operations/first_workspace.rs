@@ -10,7 +10,7 @@ use crate::rig::until;
 use crate::service::TIMEOUT;
 
 async fn publish(rabbit: &Rabbit, numbers: std::ops::Range<u32>) {
-    let mut publisher = Publisher::connect(rabbit.url()).await;
+    let publisher = Publisher::connect(rabbit.url()).await;
     for number in numbers {
         publisher.event("message.received", "acme", &format!("e{number}"), b"{}").await;
     }
