@@ -89,7 +89,7 @@ pub struct Options {
 }
 
 /// The options of a first start. `-h` shows only these.
-const FIRST_OPTIONS: [&str; 15] = [
+const FIRST_OPTIONS: [&str; 14] = [
     "amqp-url",
     "redis-url",
     "http-addr",
@@ -104,7 +104,6 @@ const FIRST_OPTIONS: [&str; 15] = [
     "mail-from",
     "archive-url",
     "encryption-keys",
-    "run-without",
 ];
 
 const MORE: &str = "These are the options of a first start. `recadero serve --help` has all of them.";

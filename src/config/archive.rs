@@ -20,7 +20,7 @@ const SECOND: Duration = Duration::from_secs(1);
 #[command(next_help_heading = "Archive")]
 pub struct ArchiveOptions {
     /// Where the history of events and attempts is kept: s3://bucket/prefix with the usual AWS_* variables, or
-    /// file:///folder on one machine. Without it, there is no archive
+    /// file:///folder on one machine
     ///
     /// Give all processes the same options for the archive. One without the URL warns and cannot read the archive, but
     /// its records are archived too.

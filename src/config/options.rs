@@ -194,9 +194,10 @@ pub struct SourcesFile {
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Store")]
 pub struct Store {
-    /// URL of Redis 7 or Valkey 7.2+. Single server: redis:// or rediss://. Sentinel:
-    /// redis-sentinel://h1:26379;h2:26379/service/db, or rediss-sentinel:// with TLS. Cluster: its configuration
-    /// endpoint, or the URLs of several nodes, comma-separated
+    /// URL of Redis 7 or Valkey 7.2+, redis:// or rediss://
+    ///
+    /// Sentinel: redis-sentinel://h1:26379;h2:26379/service/db, or rediss-sentinel:// with TLS. Cluster: its configuration
+    /// endpoint, or the URLs of several nodes, comma-separated.
     #[arg(long, env = "RECADERO_REDIS_URL", hide_env_values = true, value_name = "URL")]
     #[arg(default_value = "redis://127.0.0.1:6379", value_delimiter = ',')]
     pub redis_url: Vec<String>,
@@ -656,8 +657,7 @@ pub struct Deliveries {
 #[derive(Args, Clone)]
 #[command(next_help_heading = "E-mail")]
 pub struct Mail {
-    /// SMTP server, smtp://user:password@host:587?tls=required (STARTTLS; also tls=opportunistic and tls=none) or smtps://host.
-    /// Without it, notices use only the other channels
+    /// SMTP server, smtp://user:password@host:587?tls=required (STARTTLS; also tls=opportunistic and tls=none) or smtps://host
     ///
     /// A path, as in smtp://host/hooks.example.com, is the name for EHLO. The default is the machine's name if it has a dot,
     /// and otherwise the domain of the sender.

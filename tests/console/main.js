@@ -12,7 +12,7 @@ const { stopAll } = require("./rig/process");
 const FILES = process.env.RECADERO_TEST_CONSOLE_FILES?.split(",") ?? [
     "story", "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview",
     "batches", "history", "general", "support", "catalogue", "host_page", "layout", "orders", "event_states",
-    "backlog", "behind", "repair", "advice", "chat", "results", "lists", "notices/addresses", "secrets",
+    "backlog", "behind", "repair", "advice", "chat", "results", "lists", "notices/addresses", "security/secrets",
 ];
 
 const shared = {};

@@ -5,6 +5,7 @@ use super::TOKEN;
 /// For every option: valid values, and invalid ones.
 pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("roles", &["router", "api,notifier", " deliverer , router "], &["routers", "router;api", ","]),
+    ("run-without", &["archive", "encryption, mail,memory-limit"], &["durability", "all"]),
     ("shutdown-grace", &["0s", "20s"], &["20", "2h"]),
     ("log", &["off", "debug", "info,recadero=trace"], &["warning", "recadero=loud", "a=b=c"]),
     ("log-format", &["json", "text", "JSON"], &["xml"]),

@@ -13,7 +13,7 @@ use crate::service::StoreKind;
 
 promises! {
     a_day_is_resent_once_in_order_and_leaves_room_for_new_events,
-    a_replay_reads_the_archive_only_when_asked_and_then_needs_a_start,
+    a_replay_of_only_the_store_leaves_out_the_archive_and_one_of_only_the_archive_needs_a_start,
     filters_apply_and_what_waits_or_is_erased_is_left_out,
     an_endpoint_gets_what_it_has_missed_once_and_in_order,
     missed_events_are_those_that_fit_today_and_are_kept,
@@ -93,13 +93,13 @@ async fn a_day_is_resent_once_in_order_and_leaves_room_for_new_events(kind: Stor
     assert_eq!((again.len(), &again[..60]), (65, &expected[..]), "resent copies are not replayed");
 }
 
-async fn a_replay_reads_the_archive_only_when_asked_and_then_needs_a_start(kind: StoreKind) {
+async fn a_replay_of_only_the_store_leaves_out_the_archive_and_one_of_only_the_archive_needs_a_start(kind: StoreKind) {
     let it = Archived::start(kind).await;
     let endpoint = it.endpoint().await;
     it.deliver_new(&endpoint, names("old", 0..5)).await;
     it.after(DAY).await;
     let path = format!("{endpoint}/replay");
-    let plain = it.post(&path, r#"{"filter": {"since": "2026-01-01"}}"#).await.body;
+    let plain = it.post(&path, r#"{"archive": false, "filter": {"since": "2026-01-01"}}"#).await.body;
     assert_eq!(plain["matched"], 2, "the payloads that the store keeps");
     let refused = it.post(&path, r#"{"archive": true}"#).await;
     assert!(refused.problem().starts_with("422 invalid_body filter.since: is missing"), "{refused:?}");
@@ -188,7 +188,8 @@ async fn missed_events_are_those_that_fit_today_and_are_kept(kind: StoreKind) {
     it.put("/v1/workspaces/acme", r#"{"plan": "advanced", "keep_payloads": false}"#).await;
     assert_eq!(it.post(&path, &missed(true).to_string()).await.body["matched"], 0);
     for (request, field) in [
-        (json!({"missed": true}), "missed"),
+        (json!({"missed": true, "archive": false}), "missed"),
+        (json!({"missed": true}), "filter.since"),
         (
             json!({"archive": true, "missed": true, "filter": {"since": "2026-01-01", "state": "dropped"}}),
             "filter.state",

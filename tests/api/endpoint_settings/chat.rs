@@ -142,7 +142,7 @@ async fn no_reader_sees_or_finds_the_path_of_a_channel(kind: StoreKind) {
         }
         assert_eq!(service.send_as(staff, "GET", "/v1/endpoints?query=B0/s3", "").await.body["data"], json!([]));
     }
-    assert_eq!(service.send_as(&reader, "GET", &path, "").await.body["url"], "https://r.example/open");
+    assert_eq!(service.send_as(&reader, "GET", &path, "").await.body["url"], "https://r.example/…");
 }
 
 async fn writers_and_programs_see_and_keep_the_whole_url_of_a_channel(kind: StoreKind) {

@@ -10,7 +10,7 @@ use crate::service::{Service, StoreKind};
 promises! {
     an_endpoint_shows_its_dropped_events,
     enabling_with_all_says_how_many_events_were_restored_left_and_gone,
-    the_default_of_enabling_restores_nothing,
+    enabling_with_the_backlog_deliver_restores_nothing,
     an_endpoint_has_the_operators_rule_for_exhausted_events_unless_it_has_its_own,
     a_held_event_is_skipped_while_its_endpoint_is_disabled,
 }
@@ -44,12 +44,12 @@ async fn enabling_with_all_says_how_many_events_were_restored_left_and_gone(kind
     assert_eq!(["restored", "left"].map(|name| repeated[name].as_u64()), [0, 2].map(Some));
 }
 
-async fn the_default_of_enabling_restores_nothing(kind: StoreKind) {
+async fn enabling_with_the_backlog_deliver_restores_nothing(kind: StoreKind) {
     let service = Service::start(kind).await;
     let path = service.endpoint().await;
     service.drop_event(&path, "e1").await;
     service.post(&format!("{path}/disable"), "").await;
-    let enabled = service.post(&format!("{path}/enable"), "{}").await.body;
+    let enabled = service.post(&format!("{path}/enable"), r#"{"backlog": "deliver"}"#).await.body;
     assert_eq!((&enabled["dropped"]["events"], enabled.get("restored")), (&json!(1), None));
 }
 

@@ -213,6 +213,7 @@ fn required_scopes(method: &str, path: &str) -> Option<Vec<&'static str>> {
         "GET" if path.starts_with("/v1/workspaces/acme/events") => vec!["endpoints:read"],
         _ if path == "/v1/workspaces/acme/events" => vec!["events:publish"],
         _ if path.ends_with("/match") || path.ends_with("/verify") => vec!["endpoints:write", "payloads:read"],
+        "POST" if path == "/v1/workspaces/acme/endpoints" => vec!["endpoints:write", "payloads:read"],
         "GET" if path.contains("/events/") => vec!["payloads:read"],
         "GET" => vec!["endpoints:read"],
         _ => vec!["endpoints:write"],

@@ -75,7 +75,7 @@ async fn endpoints_are_listed_shown_disabled_enabled_and_replayed() {
 
     let replay = async |options: &str| printed(&dev, &format!("endpoints replay {at} {options}")).await;
     let of_period = replay("--since 1h --type order.paid --dry-run").await;
-    assert!(of_period.starts_with("1 to resend (dry run)\nnote: ") && of_period.contains("--archive"), "{of_period}");
+    assert_eq!(of_period, "1 to resend (dry run)\n");
     assert_eq!(replay("--until 1h --dry-run").await, "0 to resend (dry run)\n");
     assert!(replay("--wait").await.ends_with("done, 1 of 1 resent\n"));
     assert_eq!(receiver.wait_for(4, TIMEOUT).await[3].header("x-webhook-resend"), Some("true"));
@@ -264,7 +264,7 @@ async fn a_replay_says_what_to_type_if_the_archive_has_more() {
     post_event(&dev, r#"{"event_type":"order.paid","contact":{"id":7}}"#).await;
     until_endpoints(&dev, "acme", |endpoint| endpoint["last_attempt"]["outcome"] == "delivered").await;
     let line = format!("endpoints replay --workspace acme {id} --contact-id 7 --wait");
-    let advice = printed(&dev, &line).await;
-    let options = advice.split_once("the archive has more of these events (1); to send all, use ").expect(&advice).1;
-    assert!(printed(&dev, &format!("{line} {}", options.trim())).await.contains("done, 1 of 1 resent"));
+    let advice = printed(&dev, &format!("{line} --archive=false")).await;
+    assert!(advice.contains("the archive has more of these events (1); to send all, leave out --archive=false"), "{advice}");
+    assert!(printed(&dev, &line).await.contains("done, 1 of 1 resent"));
 }

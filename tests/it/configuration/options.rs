@@ -33,6 +33,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
         ],
     ),
     ("preset", &["mission"]),
+    ("run-without", &["all"]),
     ("built-in-event-types", &["none"]),
     ("all-includes-unknown", &["all"]),
     ("chat-link", &["https://u:sw0rdfish@app.example/", "https://app.example/{contact.di}"]),

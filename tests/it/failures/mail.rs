@@ -182,7 +182,6 @@ async fn an_e_mail_explains_the_failures_and_contains_no_secret() {
     for expected in [
         "more than 4 delivery attempts in the workspace failed within 30 minutes",
         "5 × HTTP 503",
-        "<b>try later</b>",
         "Waiting now: 5 events",
         "Dropped: 2 events. All are kept until",
         "What happened: Your server answered 503",
@@ -191,9 +190,9 @@ async fn an_e_mail_explains_the_failures_and_contains_no_secret() {
     ] {
         assert!(body.contains(expected), "{expected:?} in {body}");
     }
+    assert!(!body.contains("try later") && !html.contains("try later"), "an e-mail quotes no response: {body}");
     for expected in [
         "<b>5</b> &times; HTTP 503",
-        "&#60;b&#62;try later&#60;/b&#62;",
         "Añadir «Café» &#60;i&#62;&#38; Söhne",
         &format!("href=\"{link}\""),
     ] {

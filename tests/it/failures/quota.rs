@@ -169,11 +169,11 @@ async fn enabling_delivers_the_backlog_in_new_retry_cycles_and_resets_the_count(
     fixture.exceed_the_quota().await;
     let enabled = fixture.repair_and_enable().await;
     assert_eq!((&enabled["status"], &enabled["disabled"]), (&json!("enabled"), &Value::Null));
-    let delivered_after_enabling: Vec<_> = (16..=21).map(|id| (id.to_string(), "1".to_owned())).collect();
+    let delivered_after_enabling: Vec<_> = (1..=21).map(|id| (id.to_string(), "1".to_owned())).collect();
     assert_eq!(
         requests_since(receiver, "/acme", 31),
         delivered_after_enabling,
-        "the events are delivered in order, each in a new retry cycle"
+        "the dropped and the waiting events are delivered in order, each in a new retry cycle"
     );
 
     fixture.fail_30_times(31).await;

@@ -79,7 +79,9 @@ impl Service {
             let Restored { events: count, gone } =
                 restore(&*self.store, workspace, endpoint, self.policy.longest_timeout()).await?;
             let left = self.endpoint(workspace, endpoint).await?.dropped.events;
-            self.telemetry.emit(&TelemetryEvent::Restored { workspace, endpoint, count, left, gone });
+            if count + left + gone > 0 {
+                self.telemetry.emit(&TelemetryEvent::Restored { workspace, endpoint, count, left, gone });
+            }
             enabled = Enabled { restored: count, left, gone, ..enabled };
         }
         let discard = backlog == Backlog::Discard;

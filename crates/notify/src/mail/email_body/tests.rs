@@ -154,8 +154,6 @@ fn a_webhook_disabled_by_the_quota_in_english() {
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 503
 
-      try later
-
     Latest failed attempts to this webhook:
 
       25 × HTTP 503
@@ -193,8 +191,6 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
     Descartados: 7 eventos. Se conservan todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
 
     Último fallo, el 2027-01-15 a las 07:59 UTC: HTTP 503
-
-      try later
 
     Últimos intentos fallidos de este webhook:
 
@@ -333,8 +329,6 @@ fn a_webhook_that_the_receiver_calls_gone() {
     Dropped: 7 events. All are kept until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 410
-
-      This Zap was deleted
 
     Latest failed attempts to this webhook:
 

@@ -4,10 +4,10 @@
 const assert = require("node:assert");
 const { after, before, describe, it } = require("node:test");
 
-const { User } = require("./rig/browser");
-const { until } = require("./rig/process");
-const { Receiver } = require("./rig/receiver");
-const { Service } = require("./rig/service");
+const { User } = require("../rig/browser");
+const { until } = require("../rig/process");
+const { Receiver } = require("../rig/receiver");
+const { Service } = require("../rig/service");
 
 const WORDS = {
     en: {
