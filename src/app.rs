@@ -1,5 +1,7 @@
 //! Builds the components of the service and connects them. `serve`, `dev` and the simulation all use this module.
 
+mod intake;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,12 +22,14 @@ use recadero_delivery::announce::Announcer;
 use recadero_delivery::members::Members;
 use recadero_intake::intake_health::IntakeHealth;
 use recadero_intake::router::Router;
-use recadero_intake::{first_workspace, queue_monitor, router};
+use recadero_intake::{queue_monitor, router};
 use recadero_notify::outcome::OutcomeChannel;
 use recadero_notify::share::{Share, may_follow_deliverers};
 use recadero_notify::{NotificationChannel, NotificationChannels};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+
+use self::intake::Intake;
 
 /// How often a process without a router checks the connection to RabbitMQ.
 const BROKER_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -164,7 +168,8 @@ async fn run_round(
         tasks.spawn(queue_monitor::run(broker, intake_health.clone(), telemetry, stop.clone()));
         if routes {
             let routers = (0..queues).map(|queue| router(queue, options, components, announcer.clone())).collect();
-            tasks.spawn(start_routers(routers, components.clone(), intake_health, tasks.clone(), stop.clone()));
+            let intake = Intake { routers, health: intake_health, archive: archive.clone() };
+            tasks.spawn(intake.start(components.clone(), tasks.clone(), stop.clone()));
         } else {
             let reason = Some(IntakeStop::StoreLost);
             components.telemetry.emit(&TelemetryEvent::Intake { is_running: false, reason, detail: None });
@@ -225,21 +230,6 @@ async fn run_round(
         biased;
         () = background.wait() => {}
         _ = deadline => tracing::warn!("background tasks did not stop within the shutdown grace period; aborting"),
-    }
-}
-
-/// Starts the routers once the store has a workspace.
-async fn start_routers(
-    routers: Vec<Router>,
-    components: Components,
-    intake_health: Arc<IntakeHealth>,
-    tasks: TaskTracker,
-    stop: CancellationToken,
-) {
-    let Components { store, broker, telemetry, .. } = components;
-    stop.run_until_cancelled(first_workspace::wait(&*store, &*broker, &intake_health, &telemetry)).await;
-    for router in routers {
-        tasks.spawn(router.with_intake_health(intake_health.clone()).run(stop.clone()));
     }
 }
 

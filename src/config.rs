@@ -411,6 +411,17 @@ fn event_types(rules: &options::Rules, sources: Option<&Sources>) -> Result<Even
                        yours in --event-types-file or --extra-event-types, or set this to accept";
         return Err(ConfigError::new("unknown-event-types", problem));
     }
+    let mut all_sources = sources.iter().flat_map(|sources| sources.as_slice());
+    if types.iter().next().is_none()
+        && let Some(source) = all_sources.find(|source| source.mapping.ignores_unknown_types())
+    {
+        let problem = format!(
+            "the source of {} would discard every message, because it ignores unknown types and none is known; name your \
+             types in --event-types-file or --extra-event-types",
+            source.exchange
+        );
+        return Err(ConfigError::new("sources-file", problem));
+    }
     let samples: Vec<_> = types.descriptions().iter().map(|description| description.sample.as_str()).collect();
     if let Some(link) = &rules.chat_link
         && !samples.is_empty()

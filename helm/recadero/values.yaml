@@ -126,7 +126,7 @@ config:
   # Declare missing exchanges and queues at startup. If false, they are only checked.
   declare: true
   # Maximum number of unacknowledged events per queue. Without replicas of Redis, it is also about the most that a queue takes
-  # in a second. Empty: 8192, or 512 before storage format 9.
+  # in a second. Empty: 4096, or 512 before storage format 9.
   # @schema {type: [integer, string], maxLength: 0, minimum: 1, maximum: 65535}
   amqp-prefetch: ""
   # File that binds exchanges of other services. Path in the container: mount it with extraVolumes, or use `sources`.

@@ -183,7 +183,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         Command::AllowRecovery(options) => super::block_on(allow_recovery::run(options)),
         Command::Export(options) => super::block_on(async {
             let mut workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
-            workspaces.iter_mut().for_each(Workspace::leave_out_unset_limits);
+            workspaces.iter_mut().for_each(Workspace::leave_out_defaults);
             let mut endpoints = workspaces.iter().flat_map(|workspace| workspace.endpoints.iter().flatten());
             if endpoints.any(|endpoint| Url::parse(&endpoint.url).is_ok_and(|url| is_masked(&url))) {
                 eprintln!(

@@ -3,15 +3,17 @@
 //! A replay also needs Redis, which knows what was erased. A listing works without it, because it helps in an outage.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::{Context, bail, ensure};
 use async_trait::async_trait;
 use recadero_amqp::{AmqpPublisher, AmqpRejectedMessages};
 use recadero_api::intake::rejected::RejectedView;
 use recadero_core::clock::Clock;
+use recadero_core::events::event::RejectReason;
 use recadero_core::message::{Message, SOURCE_HEADER};
 use recadero_core::publisher::OutgoingMessage;
-use recadero_core::rejects::{LIST_MAX, RejectedMessages, ReplayError, ReplayFilter, Summary, replay_all};
+use recadero_core::rejects::{LIST_MAX, RejectedMessages, ReplayError, ReplayFilter, Subject, Summary, replay_all};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::erasure_times::{ErasureTimes, WithoutErased};
 use recadero_redis::{RedisStore, survey};
@@ -124,6 +126,7 @@ async fn replay(rejects: &AmqpRejectedMessages, exchange: &str, options: &Replay
     let filter = Filter {
         without_erased: WithoutErased { times: erasure_times(&store), sources: rejects.sources() },
         has_sources_file: options.sources.is_set("sources-file"),
+        unreadable: AtomicUsize::new(0),
     };
     let result = match &options.id {
         Some(id) => rejects.replay(exchange, Some(id), 1, &filter).await?,
@@ -132,7 +135,11 @@ async fn replay(rejects: &AmqpRejectedMessages, exchange: &str, options: &Replay
     if let (Some(id), 0) = (&options.id, result.removed()) {
         bail!("no rejected message has the id {id:?}");
     }
-    println!("{} replayed", result.count);
+    let unreadable = filter.unreadable.into_inner();
+    println!("{} replayed", result.count - unreadable);
+    if unreadable > 0 {
+        println!("{unreadable} still rejected: this sources file finds no workspace in them");
+    }
     if result.erased > 0 {
         println!("{} left out and discarded: the contact was erased, or the workspace deleted", result.erased);
     }
@@ -143,6 +150,21 @@ async fn replay(rejects: &AmqpRejectedMessages, exchange: &str, options: &Replay
 struct Filter<'a> {
     without_erased: WithoutErased<'a, RedisStore>,
     has_sources_file: bool,
+    /// How many messages were rejected again, because their source does not find their workspace.
+    unreadable: AtomicUsize,
+}
+
+impl Filter<'_> {
+    /// The service may have a newer sources file. It would then deliver a message that could not be checked here.
+    fn reject_unreadable(&self, message: OutgoingMessage) -> OutgoingMessage {
+        let is_of_source = message.properties.headers.contains_key(SOURCE_HEADER);
+        if !is_of_source || Subject::of(&message, self.without_erased.sources).is_some() {
+            return message;
+        }
+        self.unreadable.fetch_add(1, Ordering::Relaxed);
+        let detail = "source: the sources file of `recadero rejected replay` finds no workspace in it";
+        Message::from(message).to_rejected(&RejectReason::MissingWorkspaceId.with_detail(detail))
+    }
 }
 
 #[async_trait]
@@ -157,7 +179,8 @@ impl ReplayFilter for Filter<'_> {
                  file with `sources: []` if it has none"
             )));
         }
-        self.without_erased.retain(messages).await
+        let retained = self.without_erased.retain(messages).await?;
+        Ok(retained.into_iter().map(|message| self.reject_unreadable(message)).collect())
     }
 }
 

@@ -168,7 +168,7 @@ pub struct Intake {
     #[arg(long, env = "RECADERO_DECLARE", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub declare: bool,
-    /// Maximum number of unacknowledged events per queue; by default 8192, or 512 before storage format 9
+    /// Maximum number of unacknowledged events per queue; by default 4096, or 512 before storage format 9
     ///
     /// Without replicas of Redis, an event waits about a second for the disk before it is acknowledged. This is then also
     /// about the most events that a queue takes in a second. Give all routers the same value.

@@ -27,7 +27,7 @@ impl Curl {
 
     /// Enables an endpoint, which then also gets the events that were dropped.
     pub fn enable(&self, endpoint: &EndpointId) -> String {
-        self.request("-d '{\"backlog\":\"all\"}' ", &format!("endpoints/{endpoint}/enable"))
+        self.request("-d '{}' ", &format!("endpoints/{endpoint}/enable"))
     }
 
     /// Makes a receiver answer 200.

@@ -73,6 +73,7 @@ pub fn notice_address(name: &str, requested_ms: u64) -> NoticeAddress {
         address: format!("{name}@acme.test"),
         code: format!("code-of-{name}"),
         page: "https://hooks.example/console/confirm-address".to_owned(),
+        locale: None,
         requested_ms,
         confirmed_ms: None,
     }

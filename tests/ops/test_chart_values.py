@@ -541,6 +541,13 @@ class Safety(unittest.TestCase):
         ):
             self.assertEqual(self.missing(values), ["archive", "encryption"], values)
 
+    def test_an_archive_in_a_folder_needs_a_volume(self):
+        config = {"archive-url": "file:///data/archive", "run-without": "encryption,mail"}
+        for path, is_refused in ((None, True), ("/dat", True), ("/data", False), ("/data/archive/", False)):
+            mounts = [{"name": "archive", "mountPath": path}] if path else []
+            refusal = self.refusal({"config": config, "extraVolumeMounts": mounts})
+            self.assertEqual("on no volume" in refusal, is_refused, (path, refusal))
+
     def test_a_trial_waives_what_it_lacks(self):
         rendered = chart.render({"trial": {"enabled": True}}, name="demo", is_install=True)
         variables = yaml.safe_load(rendered["recadero/templates/config.yaml"])["data"]

@@ -83,8 +83,9 @@ pub enum Error {
 pub enum Refusal {
     /// It has another identity, or files that the journals know nothing of.
     #[error(
-        "the archive belongs to another installation, or to the data that Redis had before a loss or a restore; give this \
-         installation its own RECADERO_ARCHIVE_URL, or take the archive over with `recadero adopt --archive`"
+        "the archive belongs to another installation, or to the data that Redis had before a loss or a restore; check \
+         RECADERO_REDIS_URL and RECADERO_REDIS_PREFIX. If they are right, give this installation its own \
+         RECADERO_ARCHIVE_URL, or take the archive over with `recadero adopt --archive`"
     )]
     Foreign,
     /// The store has written an archive that is not there.

@@ -94,7 +94,19 @@ impl Archive {
         self.standing(KEPT_FOR_WORK).await.map(drop)
     }
 
-    /// The same once a minute. An empty archive is not claimed before there is something to write.
+    /// Whether the store has never run with or without an archive, and was given that of another. Its process then probably
+    /// has the wrong Redis.
+    pub async fn has_wrong_store(&self) -> Result<bool> {
+        if self.journal()?.archive_link().await?.state != LinkState::Unknown {
+            return Ok(false);
+        }
+        match self.standing(Duration::ZERO).await {
+            Err(Error::Refused(refusal)) => Ok(matches!(refusal, Refusal::Foreign)),
+            standing => standing.map(|_| false),
+        }
+    }
+
+    /// Like [`Self::check_identity`], once a minute. An empty archive is not claimed before there is something to write.
     pub(crate) async fn check_identity_at_times(&self, may_claim: bool) -> Result<()> {
         match self.standing(KEPT_WHILE_IDLE).await? {
             // Any process links it, because that records the time in which it was off.

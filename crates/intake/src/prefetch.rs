@@ -12,7 +12,8 @@ use recadero_core::store::format::FORMAT_LARGE_PREFETCH;
 /// The default while routers of format 8 can run. It is also how many events a router looks at to let workspaces take turns.
 const SMALL: u16 = 512;
 /// The default afterwards. An event waits a little more than a second for the disk, so this limits a queue's events per second.
-const LARGE: u16 = 8_192;
+/// RabbitMQ loads this many events into memory, however large they are.
+const LARGE: u16 = 4_096;
 /// How often the format is asked for. The store answers from its last heartbeat, without a command.
 const ASK_FORMAT_EVERY: Duration = Duration::from_secs(1);
 

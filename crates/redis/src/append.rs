@@ -172,7 +172,7 @@ impl RedisAppender {
         if has_replicas && !connection.is_one_server() {
             self.check_known(&connection, unconfirmed).await?;
         }
-        if check != Check::NextSync {
+        if !matches!(check, Check::NextSync | Check::AllReplicasAndNextSync) {
             return Ok(None);
         }
         Ok(Some(self.disk_syncs.lock().await.next(&connection).boxed()))

@@ -4,7 +4,8 @@
 //! [`Check`] when it begins, and again every few seconds.
 //!
 //! - `auto` waits for all replicas; see [`replication`](crate::replication). If a primary has none, it is like `disk`. If
-//!   such a primary has no append-only file either, it continues only in an installation that has had replicas.
+//!   such a primary has no append-only file either, it continues only in an installation that has had replicas. Without
+//!   Sentinels or a Cluster, it waits for the disk too: a primary that restarts overwrites its replicas with what it has.
 //! - `disk` waits for the sync of the append-only file; see [`disk_sync`].
 //! - `replica` uses `WAITAOF 0 1` if the primary supports it, has `appendonly yes`, and does not have `appendfsync no`.
 //!   Otherwise it uses `WAIT 1`, until the process restarts. Changes through the API wait as with `auto`.
@@ -31,7 +32,7 @@ pub enum Durability {
     Disk,
     /// One replica, and its disk if the server supports that.
     Replica,
-    /// The memory of every replica that is connected or recently was. Without replicas, the disk of the primary.
+    /// The memory of every replica that is connected or recently was. Without failover, the disk of the primary too.
     Auto,
 }
 
@@ -49,6 +50,8 @@ pub(super) enum Check {
     Reply,
     /// `auto` waits for the replicas that all primaries have.
     AllReplicas,
+    /// The same, and for the next sync, because nothing is known to promote a replica.
+    AllReplicasAndNextSync,
     /// `auto` continues although a primary has neither its replica nor an append-only file.
     ReplicaMissing,
     /// A write is on disk after the next sync.
@@ -76,6 +79,10 @@ impl Check {
     async fn for_auto(connector: &Connector, connection: &mut Connection, keys: &Keys) -> Result<Self> {
         let persistence = Persistence::read(connection).await?;
         if persistence.has_replicas {
+            let has_failover = connector.has_sentinels() || !connection.is_one_server();
+            if !has_failover && persistence.file == AppendOnlyFile::SyncedEverySecond {
+                return Ok(Self::AllReplicasAndNextSync);
+            }
             return Ok(Self::AllReplicas);
         }
         let cause = match persistence.file {
@@ -85,9 +92,9 @@ impl Check {
             // A Redis that first learns of the file from its configuration starts empty.
             AppendOnlyFile::Off => {
                 "Redis has neither an append-only file nor a replica, so a crash loses the events that wait in it. Run \
-                 `CONFIG SET appendonly yes`, and wait until `INFO persistence` shows aof_rewrite_in_progress:0. Only then \
-                 put `appendonly yes` into redis.conf, or Redis restarts empty. To accept the risk, set \
-                 RECADERO_DURABILITY=memory."
+                 `CONFIG SET appendonly yes`, and wait until `INFO persistence` shows aof_rewrite_in_progress:0 and \
+                 aof_rewrite_scheduled:0. Only then put `appendonly yes` into redis.conf, or Redis restarts empty. To accept \
+                 the risk, set RECADERO_DURABILITY=memory."
             }
             AppendOnlyFile::NotSynced => {
                 "Redis has no replica and does not always sync its append-only file, so a power failure loses confirmed \
@@ -160,7 +167,7 @@ impl RedisStore {
             replication.set_unprotected(check == Check::ReplicaMissing);
         }
         match check {
-            Check::AllReplicas => {
+            Check::AllReplicas | Check::AllReplicasAndNextSync => {
                 if let Err(error) = record_replicas(connection, &self.keys).await {
                     tracing::debug!(%error, "could not record that Redis has replicas; the next check tries again");
                 }

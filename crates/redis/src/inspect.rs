@@ -171,7 +171,9 @@ impl Inspector {
             return Ok(());
         }
         match check {
-            Check::Reply | Check::NextSync => self.add(Severity::Ok, "events are acknowledged when they are on disk"),
+            Check::Reply | Check::NextSync | Check::AllReplicasAndNextSync => {
+                self.add(Severity::Ok, "events are acknowledged when they are on disk")
+            }
             Check::ReplicaMissing => self.add(Severity::Warning, replication::UNPROTECTED),
             Check::AllReplicas | Check::OneReplica(_) => {}
         }

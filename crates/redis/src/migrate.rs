@@ -326,7 +326,7 @@ impl Migration {
         }
         match self.durability_check {
             Check::OneReplica(destination) => destination.confirm(&self.connection, &counters).await,
-            Check::NextSync => DiskSyncs::default().next(&self.connection).await,
+            Check::NextSync | Check::AllReplicasAndNextSync => DiskSyncs::default().next(&self.connection).await,
             Check::Reply | Check::AllReplicas | Check::ReplicaMissing => Ok(()),
         }
     }

@@ -117,8 +117,6 @@ pub enum ProblemReason {
     NoMailServer,
     /// The installation lacks the public URL or the storage format that addresses need.
     AddressesUnavailable,
-    /// The workspace has neither settings nor endpoints.
-    WorkspaceNotSetUp,
 
     // Fields
     ControlCharacters,

@@ -24,6 +24,7 @@
 {{- range $of := include "recadero.running" . | fromJson -}}
 {{- $hasOwnWaivers := false -}}
 {{- range $of.values.extraEnv }}{{ if hasPrefix "RECADERO_RUN_WITHOUT" .name }}{{ $hasOwnWaivers = true }}{{ end }}{{ end -}}
+{{- include "recadero.requireArchiveVolume" (dict "root" $ "values" $of.values) -}}
 {{- range $name, $need := $needs -}}
 {{- $isNeeded := or (not $need.role) (contains $need.role $of.roles) -}}
 {{- $mayBeSet := include "recadero.hasSecret" (dict "root" $ "values" $of.values "option" $need.option) -}}
@@ -40,5 +41,17 @@
 {{- $waivers := concat $waived (keys $missing | sortAlpha) | join "," -}}
 {{- $lines = append $lines (printf "To accept these risks instead, add: --set 'config.run-without={%s}'" $waivers) -}}
 {{- fail (join "\n" $lines) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Fails for an archive in a folder that is on no volume, and so ends with its pod. */}}
+{{- define "recadero.requireArchiveVolume" -}}
+{{- $url := include "recadero.value" (get .root.Values.config "archive-url") -}}
+{{- $isMounted := false -}}
+{{- range .values.extraVolumeMounts -}}
+{{- if hasPrefix (printf "file://%s/" (trimSuffix "/" .mountPath)) (printf "%s/" $url) }}{{ $isMounted = true }}{{ end -}}
+{{- end -}}
+{{- if and (hasPrefix "file://" $url) (not $isMounted) -}}
+{{- fail "config.archive-url is a folder on no volume, so the archive would end with its pod. Use a bucket, or mount one volume in all pods with extraVolumes and extraVolumeMounts." -}}
 {{- end -}}
 {{- end -}}

@@ -137,8 +137,11 @@ impl Workspace {
         fields
     }
 
-    /// Stops naming the limits that are not set, so that an export does not reset those that somebody sets later.
-    pub fn leave_out_unset_limits(&mut self) {
+    /// Stops naming the settings that have their default, so that an export does not reset those that somebody sets later.
+    pub fn leave_out_defaults(&mut self) {
+        self.name.take_if(|name| name.is_empty());
+        self.notify.take_if(|notify| notify.is_empty());
+        self.locale.take_if(|locale| locale == "en");
         self.rate.take_if(|rate| rate.is_none());
         self.keep_payloads.take_if(|are_kept| *are_kept);
         self.log_days.take_if(|days| days.is_none());

@@ -65,7 +65,7 @@ struct Selection {
     /// Leave out the events that somebody has skipped or discarded by hand
     #[arg(long)]
     exclude_discarded: bool,
-    /// Take only the archive, which requires --since; with false, take only the dropped list and the latest payloads
+    /// Take only the archive, which requires --since; with --archive=false, take only the dropped list and the latest payloads
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     archive: Option<bool>,
     /// Send the archived events that the endpoint would get today, and did not get then; requires --since

@@ -265,6 +265,9 @@ async fn a_replay_says_what_to_type_if_the_archive_has_more() {
     until_endpoints(&dev, "acme", |endpoint| endpoint["last_attempt"]["outcome"] == "delivered").await;
     let line = format!("endpoints replay --workspace acme {id} --contact-id 7 --wait");
     let advice = printed(&dev, &format!("{line} --archive=false")).await;
-    assert!(advice.contains("the archive has more of these events (1); to send all, leave out --archive=false"), "{advice}");
+    assert!(
+        advice.contains("the archive has more of these events (1); to send all, leave out --archive=false"),
+        "{advice}"
+    );
     assert!(printed(&dev, &line).await.contains("done, 1 of 1 resent"));
 }

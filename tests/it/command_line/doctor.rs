@@ -161,8 +161,7 @@ async fn what_is_wrong_with_redis_is_named() {
         &["problem redis", "maxmemory-policy is volatile-lru", "noeviction"][..],
         &["problem redis", &format!("2 partitions, not {}", *PARTITIONS), "RECADERO_PARTITIONS"],
         &["problem redis memory is", "raise maxmemory"],
-        &["problem redis", "RECADERO_DURABILITY=disk requires appendonly yes"],
-        &["warning redis the append-only file is off", "set appendonly yes"],
+        &["problem", "RECADERO_DURABILITY=disk requires appendonly yes"],
         &["problem clock this machine is", "ahead of Redis", "NTP"],
     ] {
         assert_named(&settings, words);

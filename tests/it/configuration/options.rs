@@ -264,9 +264,7 @@ async fn a_store_with_unsuitable_settings_is_refused() {
         let all_variables = [&[token, ("RECADERO_REDIS_URL", &url)], &any_address[..], variables].concat();
         let (status, output) = run(&["serve"], &all_variables).await;
         assert_eq!(status, 2, "{variables:?}: {output}");
-        let line = output.lines().last().unwrap();
-        assert!(line.starts_with("recadero: --"), "{output}");
-        line.to_owned()
+        output.split_once("recadero: ").unwrap_or_else(|| panic!("{output}")).1.to_owned()
     };
     let evicting = Options { extra: vec!["--maxmemory-policy".into(), "allkeys-lru".into()], ..Options::default() };
     let evicting = Redis::start(evicting).await;

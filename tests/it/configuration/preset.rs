@@ -108,7 +108,7 @@ async fn a_file_without_plans_makes_endpoints_that_get_any_type_and_recover() {
     ]);
     let file = json!({"workspaces": [{"id": "shop", "endpoints": endpoints}]}).to_string();
     let (status, output) = apply(&file).await;
-    assert!(status == 0 && output.starts_with("+ shop: "), "{output}");
+    assert!(status == 0 && output.starts_with("+ shop\n"), "{output}");
     let (_, export) = run(&["endpoints", "export", "--api-url", &api, "--api-token", ADMIN_TOKEN], &[]).await;
     for unchanged in [&file, &export] {
         assert_eq!(apply(unchanged).await, (0, "no changes\n".to_owned()));

@@ -191,11 +191,8 @@ async fn an_e_mail_explains_the_failures_and_contains_no_secret() {
         assert!(body.contains(expected), "{expected:?} in {body}");
     }
     assert!(!body.contains("try later") && !html.contains("try later"), "an e-mail quotes no response: {body}");
-    for expected in [
-        "<b>5</b> &times; HTTP 503",
-        "Añadir «Café» &#60;i&#62;&#38; Söhne",
-        &format!("href=\"{link}\""),
-    ] {
+    for expected in ["<b>5</b> &times; HTTP 503", "Añadir «Café» &#60;i&#62;&#38; Söhne", &format!("href=\"{link}\"")]
+    {
         assert!(html.contains(expected), "{expected:?} in {html}");
     }
     assert!(!mail.message.contains("sw0rdfish") && !mail.message.contains(&sent.acme.secret), "{}", mail.message);

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use super::failover::{start_replica, until_in_sync};
 use super::figures::format_duration;
 use super::installation::{Installation, QUEUE, create_endpoints, metric, queue_depth, until_idle};
 use super::upstream::{Traffic, TrafficPlan};
@@ -87,8 +88,10 @@ async fn acknowledged_events_survive_when_redis_exits_on_a_full_disk() {
 /// What loses power.
 #[derive(PartialEq)]
 enum Machine {
-    OfRedis,
-    OfBoth,
+    Redis,
+    Both,
+    /// The same, while Redis has a replica that nothing promotes.
+    BothWithReplica,
 }
 
 /// Simulates a power failure while at least `unsynced` bytes of the append-only file are not on disk. Returns the number of
@@ -97,6 +100,11 @@ async fn lose_power(machine: Machine, aof: Aof, durability: &str, unsynced: u64)
     let receiver = Receiver::start(|_| Response::ok().after(ms(50))).await;
     let options = Options { aof, faulty_disk: true, ..Options::default() };
     let (mut redis, rabbit) = tokio::join!(Redis::start(options), Rabbit::shared());
+    let mut replica = None;
+    if machine == Machine::BothWithReplica {
+        replica = Some(start_replica(redis.port()).await);
+        until_in_sync(&redis).await;
+    }
     let installation = Installation::durable(&redis.url(), rabbit.url()).with("RECADERO_DURABILITY", durability);
     let mut process = installation.serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
@@ -113,14 +121,14 @@ async fn lose_power(machine: Machine, aof: Aof, durability: &str, unsynced: u64)
         .await;
 
     redis.kill();
-    if machine == Machine::OfBoth {
+    if machine != Machine::Redis {
         process.kill9();
     }
     let bytes = redis.truncate_unsynced();
     let arrived = receiver.count();
     let published_during_fault = !traffic.is_finished();
     redis.restart().await;
-    if machine == Machine::OfBoth {
+    if machine != Machine::Redis {
         process.restart().await;
     }
 
@@ -137,38 +145,45 @@ async fn lose_power(machine: Machine, aof: Aof, durability: &str, unsynced: u64)
     let findings = ledger.verify(&receiver, &LANES).with_lost(lost);
     findings.report(&[("delivered before", arrived.into()), ("unsynced bytes", bytes.into())]);
     assert!(published_during_fault, "publishing ended before the power failure");
+    drop(replica);
     lost
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_by_appendfsync_always_keeps_acknowledged_events_after_a_power_failure() {
-    assert_eq!(lose_power(Machine::OfBoth, Aof::Always, "disk", 0).await, 0);
+    assert_eq!(lose_power(Machine::Both, Aof::Always, "disk", 0).await, 0);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_by_everysec_keeps_acknowledged_events_after_a_power_failure() {
-    assert_eq!(lose_power(Machine::OfBoth, Aof::Everysec, "disk", UNSYNCED_BYTES).await, 0);
+    assert_eq!(lose_power(Machine::Both, Aof::Everysec, "disk", UNSYNCED_BYTES).await, 0);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn by_default_a_power_failure_of_redis_and_recadero_loses_no_confirmed_event() {
-    assert_eq!(lose_power(Machine::OfBoth, Aof::Everysec, "auto", UNSYNCED_BYTES).await, 0);
+    assert_eq!(lose_power(Machine::Both, Aof::Everysec, "auto", UNSYNCED_BYTES).await, 0);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn by_default_a_power_failure_of_redis_alone_loses_no_confirmed_event_and_keeps_the_order() {
-    assert_eq!(lose_power(Machine::OfRedis, Aof::Everysec, "auto", UNSYNCED_BYTES).await, 0);
+    assert_eq!(lose_power(Machine::Redis, Aof::Everysec, "auto", UNSYNCED_BYTES).await, 0);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn by_default_a_power_failure_loses_no_confirmed_event_although_the_primary_overwrites_its_replica() {
+    assert_eq!(lose_power(Machine::BothWithReplica, Aof::Everysec, "auto", UNSYNCED_BYTES).await, 0);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn memory_loses_unsynced_events_in_a_power_failure() {
     assert!(
-        lose_power(Machine::OfBoth, Aof::Everysec, "memory", UNSYNCED_BYTES).await > 0,
+        lose_power(Machine::Both, Aof::Everysec, "memory", UNSYNCED_BYTES).await > 0,
         "no event was lost, so the tests of `disk` are not meaningful"
     );
 }

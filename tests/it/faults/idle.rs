@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::installation::set_plan;
 use super::memory::behind::Servers;
 use super::memory::bounds::figure;
 
@@ -12,7 +13,8 @@ async fn two_idle_processes_with_an_archive_run_about_a_thousand_commands_per_se
     let folder = tempfile::tempdir().unwrap();
     let archive = format!("file://{}", folder.path().display());
     let installation = servers.installation().with("RECADERO_PARTITIONS", "64").with("RECADERO_ARCHIVE_URL", &archive);
-    let _processes = [installation.serve().await, installation.serve().await];
+    let processes = [installation.serve().await, installation.serve().await];
+    set_plan(&processes[0], "acme").await;
     let commands_per_second = async || {
         let started_at = Instant::now();
         let before = figure(&servers.redis, "total_commands_processed").await;

@@ -373,6 +373,7 @@ async fn neither_an_empty_replica_nor_an_unacknowledged_append_is_evidence_of_a_
     for returns_as_replica in [true, false] {
         let (receiver, rabbit, primary) = (Receiver::ok().await, Rabbit::shared().await, Redis::start_with(&[]).await);
         let replica = super::failover::start_replica(primary.port()).await;
+        super::failover::until_in_sync(&primary).await;
         let nowhere = crate::rig::ports::Port::take();
         let returned =
             Redis::start(Options { replica_of: returns_as_replica.then(|| nowhere.number()), ..Options::default() })

@@ -148,7 +148,7 @@ async fn no_crash_loop_with_a_full_prefetch_dead_letters_a_healthy_event() {
 
     // The store is full, so the router keeps the messages that it has received.
     redis.cli(&["CONFIG", "SET", "maxmemory", "1"]).await;
-    let routers = installation.clone().with("RECADERO_ROLES", "router");
+    let routers = installation.clone().with("RECADERO_ROLES", "router").with("RECADERO_AMQP_PREFETCH", "512");
     let crashes = sized(25, 60);
     for _ in 0..crashes {
         let mut router = Process::start(&["serve"], &routers.variables());

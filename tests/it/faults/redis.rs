@@ -212,7 +212,7 @@ async fn a_dead_endpoint_makes_room_for_the_intake_of_others() {
     let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
     let redis = Redis::start(Options { maxmemory: Some(MAX), ..Options::default() }).await;
     // Each eviction waits for a pass over all partitions.
-    let installation = Installation::durable(&redis.url(), rabbit.url()).with("RECADERO_PARTITIONS", "4");
+    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_PARTITIONS", "4");
     let process = installation.with("RECADERO_LOG_PAYLOADS", "2").serve().await;
     create_endpoints(&process, &receiver, &[1, 1]).await;
     let (_, listed) = process.api("GET", "/v1/workspaces/w0/endpoints", None).await;
@@ -244,7 +244,7 @@ async fn a_full_redis_pauses_the_intake_and_deliveries_make_room() {
     let rabbit = Rabbit::shared().await;
     let receiver = Receiver::start(|_| Response::ok().after(ms(700))).await;
     let redis = Redis::start(Options { maxmemory: Some(20 << 20), ..Options::default() }).await;
-    let installation = Installation::durable(&redis.url(), rabbit.url())
+    let installation = Installation::new(&redis.url(), rabbit.url())
         .with("RECADERO_LOG_PAYLOADS", "5")
         .with("RECADERO_AMQP_PREFETCH", "64");
     let mut process = installation.serve().await;

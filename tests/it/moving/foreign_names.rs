@@ -172,6 +172,7 @@ async fn wildcards_and_such_ids_need_format_4() {
         let (status, problem) = process.api("POST", &format!("/v1/workspaces/{path}"), Some(&body)).await;
         assert!(status == expected && problem.to_string().contains("recadero migrate"), "{status} {problem}");
     }
+    crate::faults::installation::set_plan(&process, "acme").await;
     Publisher::connect(rabbit.url()).await.event("message.sent", "acme", "a.b", b"{}").await;
     until_metric(&process, "events_rejected_total{reason=\"invalid_event_id\"}", 1.0).await;
 }

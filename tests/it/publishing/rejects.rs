@@ -41,6 +41,7 @@ impl Rejected {
         let mut table = message.properties.headers().clone().unwrap().inner().clone();
         let mut header = |name: &str| table.remove(name).unwrap().as_long_string().unwrap().to_string();
         let (reason, detail) = (header("recadero-reason"), header("recadero-detail"));
+        assert!(table.remove("recadero-rejected-at").is_some());
         let properties = message.properties.clone().with_headers(table.into());
         (reason, detail, (message.routing_key.to_string(), properties, message.data.clone()))
     }
@@ -279,7 +280,7 @@ async fn an_event_id_is_delivered_once_per_workspace() {
         receiver.requests_at(path).iter().map(|request| request.json()["n"].as_u64().unwrap()).collect()
     };
     assert_eq!((numbers("/acme"), numbers("/globex")), (vec![1, 4, 6], vec![3]));
-    assert_eq!(metric(&service.process, "recadero_events_duplicate_total").await, 2.0);
+    assert_eq!(metric(&service.process, "recadero_events_rejected_total{reason=\"id_conflict\"}").await, 2.0);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

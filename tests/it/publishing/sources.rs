@@ -424,6 +424,13 @@ async fn a_source_can_pass_on_only_the_known_types_of_a_fanout_exchange_and_coun
 }
 
 #[tokio::test]
+async fn a_source_that_would_ignore_every_message_is_refused() {
+    let sources = source_with_only("keys: ['#'], event_id: random, workspace: {header: w}, unknown_types: ignore");
+    let (status, output) = run(&["serve"], &[(FILE, path(&sources)), ("RECADERO_PRESET", "general")]).await;
+    assert!(status == 2 && output.contains("would discard every message"), "{output}");
+}
+
+#[tokio::test]
 async fn publish_check_does_not_pass_without_samples_or_without_their_type() {
     let variables = [(FILE, EXAMPLE), ("RECADERO_UNKNOWN_EVENT_TYPES", "ignore")];
     let (status, output) = run(&["publish", "--check"], &variables).await;
@@ -444,6 +451,7 @@ async fn a_thousand_keys_are_all_bound_and_then_only_a_few_at_a_time() {
     let (url, bindings) = counting(rabbit.url(), b"counted.").await;
     let variables = [("RECADERO_REDIS_URL", &*redis.url()), ("RECADERO_AMQP_URL", &url), (FILE, path(&sources))];
     let process = Process::serve(&variables).await;
+    crate::faults::installation::set_plan(&process, "acme").await;
     until("the source is bound", 3 * TIMEOUT, async || process.log().contains("source bound")).await;
     let at_first = bindings.load(Ordering::Relaxed);
     assert!(at_first >= KEYS, "{at_first}");

@@ -87,6 +87,11 @@ impl RedisCluster {
             let is_in_sync = async || reply(replica, &["INFO", "replication"]).await.contains("master_link_status:up");
             until("the replica is in sync", STARTUP_TIMEOUT, is_in_sync).await;
         }
+        let replicas_of_each = cluster.replicas.len() / PRIMARIES;
+        for primary in &cluster.primaries {
+            let online = async || reply(primary, &["INFO", "replication"]).await.matches("state=online").count();
+            until("the replicas are online", STARTUP_TIMEOUT, async || online().await == replicas_of_each).await;
+        }
         cluster
     }
 

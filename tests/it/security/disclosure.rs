@@ -115,6 +115,7 @@ async fn run_commands(site: &Site, viewer: &mut Viewer) {
         "endpoints list --workspace acme --json",
         "endpoints export",
         &format!("endpoints show --workspace acme {endpoint}"),
+        &format!("endpoints replay --workspace acme {endpoint} --dry-run --json"),
         "events list --workspace acme --json --payloads",
         "events show --workspace acme e1",
         &format!("events show --workspace acme e1 --endpoint {endpoint}"),

@@ -117,10 +117,13 @@ async fn an_erasure_covers_a_message_that_was_rejected_again_before_its_mapping_
     service.publisher.message("shop", "message.sent", of_marta, br#"{"tenant": "acme"}"#).await;
     until_rejected(&service, 1).await;
     erase(&service, "marta").await;
-    assert_eq!(command(&service, &["replay"], &wrong).await, (0, "1 replayed\n".to_owned()));
-    let rows = until_rejected(&service, 1).await;
+    assert_eq!(service.call("POST", "/v1/rejected/replay", json!({})).await["replayed"], 1);
+    until_rejected(&service, 1).await;
 
     restart(&mut service, &right).await;
+    let (status, output) = command(&service, &["replay"], &wrong).await;
+    assert!(status == 0 && output.starts_with("0 replayed\n1 still rejected"), "{output}");
+    let rows = until_rejected(&service, 1).await;
     let (status, output) = command(&service, &["replay"], &[]).await;
     assert!(status == 1 && output.contains("set RECADERO_SOURCES_FILE"), "{output}");
     let (status, output) = command(&service, &["replay", rows[0]["id"].as_str().unwrap()], &right).await;

@@ -80,6 +80,13 @@ pub enum AddressStatus {
     NoMailServer,
 }
 
+/// An e-mail with a link that somebody has asked for.
+struct LinkRequest<'a> {
+    address: &'a str,
+    page: &'a str,
+    locale: Option<&'a str>,
+}
+
 /// List the added addresses
 ///
 /// Lists the e-mail addresses that the workspace has added for its notices. Those that the platform has set are in the
@@ -127,7 +134,7 @@ pub async fn add(
     WorkspacePath(workspace): WorkspacePath,
     Body(new): Body<NewNoticeAddress>,
 ) -> Result<Json<AddressView>, Problem> {
-    Ok(Json(service.add_notice_address(&workspace, &new.address).await?))
+    Ok(Json(service.add_notice_address(&workspace, &new.address, None).await?))
 }
 
 /// Remove an added address
@@ -182,8 +189,14 @@ impl Service {
         Ok(format!("{}{CONFIRMATION_PAGE}", public_url.as_str().trim_end_matches('/')))
     }
 
-    /// Adds an address, or sends its link again. A confirmed address stays as it is.
-    pub async fn add_notice_address(&self, workspace: &WorkspaceId, typed: &str) -> Result<AddressView, Problem> {
+    /// Adds an address, or sends its link again. A confirmed address stays as it is. Without a `locale`, the e-mail has that of
+    /// the workspace.
+    pub async fn add_notice_address(
+        &self,
+        workspace: &WorkspaceId,
+        typed: &str,
+        locale: Option<&str>,
+    ) -> Result<AddressView, Problem> {
         let address = clean(typed);
         if !is_mail_address(&address) {
             let sentence = "must be one e-mail address, such as ops@example.com";
@@ -192,8 +205,10 @@ impl Service {
         }
         let page = self.confirmation_page()?;
         self.require_plan(workspace).await?;
+        self.keep_workspace(workspace).await?;
         let mut counted = Vec::new();
-        let result = self.request_link(workspace, &address, &page, &mut counted).await;
+        let request = LinkRequest { address: &address, page: &page, locale };
+        let result = self.request_link(workspace, request, &mut counted).await;
         match &result {
             Ok(view) if view.status == AddressStatus::Confirmed => audit::describe_void(),
             Ok(_) => return result,
@@ -229,8 +244,7 @@ impl Service {
     async fn request_link(
         &self,
         workspace: &WorkspaceId,
-        address: &str,
-        page: &str,
+        LinkRequest { address, page, locale }: LinkRequest<'_>,
         counted: &mut Vec<link_limits::Entry>,
     ) -> Result<AddressView, Problem> {
         describe_change();
@@ -248,6 +262,7 @@ impl Service {
                         known.code = link::new_code(workspace);
                     }
                     known.page = page.to_owned();
+                    known.locale = locale.map(str::to_owned);
                     // The time is part of the notice's id, so it has to change.
                     known.requested_ms = self.now_ms().max(known.requested_ms + 1);
                     known.clone()
@@ -259,6 +274,7 @@ impl Service {
                         address: address.to_owned(),
                         code: link::new_code(workspace),
                         page: page.to_owned(),
+                        locale: locale.map(str::to_owned),
                         requested_ms: self.now_ms(),
                         confirmed_ms: None,
                     };
@@ -282,7 +298,7 @@ impl Service {
         match self.store.change_notice_addresses(workspace, change).await? {
             AddressChangeResult::Stored => Ok(true),
             AddressChangeResult::Outdated => Ok(false),
-            AddressChangeResult::NoWorkspace => Err(no_workspace().with_reason(ProblemReason::WorkspaceNotSetUp)),
+            AddressChangeResult::NoWorkspace => Err(no_workspace()),
         }
     }
 

@@ -169,7 +169,7 @@ async fn event(
     let may_act = page.may_write() && !endpoint.paused;
     Ok(show(&EventPage {
         breadcrumbs: page.breadcrumbs(vec![
-            Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(&parent)) },
+            Breadcrumb { name: WebhookName::of(&endpoint).text(), path: Some(endpoint_path(&parent)) },
             Breadcrumb::current(&name),
         ]),
         texts,

@@ -239,7 +239,7 @@ async fn rows(
     ids.dedup();
     let endpoints = service.endpoints_among(page.url_access(), workspace, &ids).await?;
     let name = |id: &EndpointId| match endpoints.iter().find(|endpoint| endpoint.id == *id) {
-        Some(endpoint) => WebhookName::of(&endpoint.config).text(),
+        Some(endpoint) => WebhookName::of(endpoint).text(),
         None => texts.workspace_events.deleted_webhook.to_owned(),
     };
     let names = contacts::of_found(service, page, workspace, &events).await;

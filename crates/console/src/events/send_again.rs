@@ -213,7 +213,7 @@ fn ask(
     let back = origin.strip_prefix(page.base()).filter(|path| path.starts_with(&endpoint_path(at)));
     let back = back.unwrap_or(&list).to_owned();
     let mut breadcrumbs = page.breadcrumbs(vec![
-        Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(at)) },
+        Breadcrumb { name: WebhookName::of(endpoint).text(), path: Some(endpoint_path(at)) },
         Breadcrumb { name: list_name.to_owned(), path: Some(list) },
     ]);
     let mut sentences = vec![selection.describe(texts)];

@@ -135,7 +135,7 @@ async fn event(
     }
     let other = |endpoint: Endpoint| {
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
-        (WebhookName::of(&endpoint.config), path, reason_without(texts, &endpoint, &event))
+        (WebhookName::of(&endpoint), path, reason_without(texts, &endpoint, &event))
     };
     let others =
         service.endpoints_among(page.url_access(), &workspace, &other_ids).await?.into_iter().map(other).collect();
@@ -176,7 +176,7 @@ impl Recipient {
                 endpoint.id,
                 path_segment(event)
             );
-            (WebhookName::of(&endpoint.config), path)
+            (WebhookName::of(endpoint), path)
         });
         let state = badge(page.texts, state);
         Self {

@@ -265,7 +265,7 @@ async fn row(
     let workspace_path = format!("{}/workspaces/{workspace}", page.base());
     Ok(Row {
         path: format!("{workspace_path}/endpoints/{}", endpoint.id),
-        name: WebhookName::of(&endpoint.config),
+        name: WebhookName::of(&endpoint),
         workspace: WorkspaceLink::find(service, page, &workspace, omissions).await,
         state: StateWithCause::new(service, texts, state, &endpoint),
         notices: owner::notices(service, texts, &workspace, &endpoint).await?,

@@ -66,7 +66,7 @@ async fn show_demo(page: Page, Shared(service): Shared<Arc<Service>>) -> Result<
         let Some(endpoint) = endpoints.iter().find(|endpoint| endpoint.id == receiver.endpoint) else { continue };
         let state = State::find(&service, &workspace, endpoint).await?;
         rows.push(Row {
-            name: WebhookName::of(&endpoint.config),
+            name: WebhookName::of(endpoint),
             state,
             state_label: state.label(texts),
             queued: endpoint.backlog_events,

@@ -63,7 +63,7 @@ struct Webhook {
 impl Webhook {
     fn of(workspace: &WorkspaceId, endpoint: &Endpoint) -> Self {
         let path = format!("/workspaces/{workspace}/endpoints/{}", endpoint.id);
-        Self { name: WebhookName::of(&endpoint.config), workspace: workspace.clone(), path }
+        Self { name: WebhookName::of(endpoint), workspace: workspace.clone(), path }
     }
 }
 

@@ -136,7 +136,7 @@ pub async fn page(
     let asks_for_recipient = occasion == Occasion::EndpointAdded && lacks_recipients(service, workspace).await;
     let secret = Secret {
         breadcrumbs: page.breadcrumbs(vec![
-            Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(path.clone()) },
+            Breadcrumb { name: WebhookName::of(endpoint).text(), path: Some(path.clone()) },
             Breadcrumb::current(title),
         ]),
         texts,

@@ -43,7 +43,7 @@ impl Diagnosis {
         if let Some(shares) = &advice.shares
             && let Some((sibling, failures)) = shares.main_sibling()
         {
-            let name = WebhookName::of(&sibling.config).text();
+            let name = WebhookName::of(sibling).text();
             let sentence = (texts.sibling)(&name, *failures, shares.own);
             if advice.blamed_sibling().is_some() {
                 let endpoints_path = path.strip_suffix(endpoint.id.as_str()).unwrap_or(path);

@@ -109,7 +109,7 @@ async fn ask(
         note,
         warning: fails.then(|| page.texts.repair.not_repaired.to_owned()),
         is_discouraged,
-        title: title(&WebhookName::of(&endpoint.config).text()),
+        title: title(&WebhookName::of(&endpoint).text()),
         figures: (waiting + dropped > 0).then_some(figures),
         test,
         effects,

@@ -100,7 +100,7 @@ impl EndpointHead {
         };
         Self {
             texts,
-            name: WebhookName::of(&endpoint.config),
+            name: WebhookName::of(endpoint),
             state,
             label: state.label(texts),
             tabs: Tab::BAR.map(tab),
@@ -143,7 +143,7 @@ impl EndpointActions {
             texts: page.texts,
             path: format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id),
             query,
-            name: WebhookName::of(&endpoint.config).text(),
+            name: WebhookName::of(endpoint).text(),
             is_disabled: endpoint.disabled.is_some(),
             enable: page.texts.enable_label(endpoint),
             is_paused: endpoint.paused,

@@ -34,7 +34,7 @@ impl EndpointTab {
 
     /// `page` is that of the endpoint's workspace.
     pub fn new(page: &Page, at: &EndpointPath, endpoint: &Endpoint, state: State, tab: Tab) -> Self {
-        let name = WebhookName::of(&endpoint.config).text();
+        let name = WebhookName::of(endpoint).text();
         let label = tab.label(page.texts);
         let (title, below) = match tab {
             Tab::Overview => (name.clone(), vec![Breadcrumb::current(name)]),

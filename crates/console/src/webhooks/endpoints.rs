@@ -180,7 +180,7 @@ async fn row(service: &Service, page: &Page, workspace: &WorkspaceId, endpoint: 
     let state = State::find(service, workspace, &endpoint).await?;
     Ok(Row {
         path: format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id),
-        name: WebhookName::of(&endpoint.config),
+        name: WebhookName::of(&endpoint),
         events: event_summary(texts, &service.event_types, &endpoint),
         state: StateWithCause::new(service, texts, state, &endpoint),
         is_urgent: state == State::DisabledAutomatically,

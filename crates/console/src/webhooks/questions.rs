@@ -21,7 +21,7 @@ pub const FROM_LIST_QUERY: &str = "?from=list";
 pub fn disable(service: &Service, page: Page, at: &EndpointPath, endpoint: &Endpoint, back: String) -> Response {
     let texts = page.texts;
     let question = Question {
-        title: (texts.confirm.disable)(&WebhookName::of(&endpoint.config).text()),
+        title: (texts.confirm.disable)(&WebhookName::of(endpoint).text()),
         effects: vec![
             (texts.confirm.disable_effect)(endpoint.backlog_events),
             waiting_limit(service, texts),
@@ -45,7 +45,7 @@ pub fn waiting_limit(service: &Service, texts: &Texts) -> String {
 pub fn delete(page: Page, at: &EndpointPath, endpoint: &Endpoint, back: String) -> Response {
     let texts = page.texts;
     let question = Question {
-        title: (texts.confirm.delete)(&WebhookName::of(&endpoint.config).text()),
+        title: (texts.confirm.delete)(&WebhookName::of(endpoint).text()),
         effects: vec![(texts.confirm.delete_effect)(endpoint.backlog_events), texts.confirm.cannot_undo.to_owned()],
         button: texts.actions.delete.to_owned(),
         is_dangerous: true,
@@ -67,7 +67,7 @@ pub fn rotate(page: Page, at: &EndpointPath, endpoint: &Endpoint, now_ms: u64) -
     };
     let effects = [texts.confirm.rotate_standard, texts.confirm.rotate_body, texts.confirm.rotate_undo];
     let question = Question {
-        title: (texts.confirm.rotate)(&WebhookName::of(&endpoint.config).text()),
+        title: (texts.confirm.rotate)(&WebhookName::of(endpoint).text()),
         warning: endpoint.config.secrets.overlap_until_ms(now_ms).map(|_| texts.confirm.rotating.to_owned()),
         effects: effects.map(str::to_owned).to_vec(),
         legend: texts.confirm.switch_after,
@@ -82,7 +82,7 @@ pub fn rotate(page: Page, at: &EndpointPath, endpoint: &Endpoint, now_ms: u64) -
 }
 
 pub fn show(page: Page, at: &EndpointPath, endpoint: &Endpoint, question: Question) -> Response {
-    let name = WebhookName::of(&endpoint.config).text();
+    let name = WebhookName::of(endpoint).text();
     let breadcrumbs = page.breadcrumbs(vec![Breadcrumb { name, path: Some(endpoint_path(at)) }]);
     question.show(page, breadcrumbs)
 }

@@ -121,12 +121,12 @@ async fn shares(
     let is_current = |id: &EndpointId| current.is_some_and(|current| current.id == *id);
     let others: Vec<_> = counts.iter().map(|(id, _)| id.clone()).filter(|id| !is_current(id)).collect();
     let others = service.endpoints_among(page.url_access(), workspace, &others).await?;
-    let current_name = current.map(|current| WebhookName::of(&current.config));
+    let current_name = current.map(WebhookName::of);
     let share = |(id, count): (EndpointId, u32)| {
         if is_current(&id) {
             return Share { count, name: page.texts.quota.this_webhook.to_owned(), link: None };
         }
-        let name = others.iter().find(|other| other.id == id).map(|other| WebhookName::of(&other.config));
+        let name = others.iter().find(|other| other.id == id).map(WebhookName::of);
         let name = name.map(|name| match &current_name {
             Some(current) => name.text_next_to(current),
             None => name.text(),

@@ -48,7 +48,7 @@ impl Siblings {
     fn new(page: &Page, at: &EndpointPath, sentence: String, endpoints: &[&Endpoint]) -> Self {
         let link = |endpoint: &&Endpoint| {
             let path = format!("{}/workspaces/{}/endpoints/{}", page.base(), at.workspace, endpoint.id);
-            (WebhookName::of(&endpoint.config).text(), path)
+            (WebhookName::of(endpoint).text(), path)
         };
         Self { sentence, links: endpoints.iter().take(LINKS_MAX).map(link).collect() }
     }

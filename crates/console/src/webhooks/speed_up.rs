@@ -73,7 +73,7 @@ async fn offer(page: Page, at: EndpointPath, State(service): State<Arc<Service>>
     };
     let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = page.texts;
-    let webhook = Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(&at)) };
+    let webhook = Breadcrumb { name: WebhookName::of(&endpoint).text(), path: Some(endpoint_path(&at)) };
     Ok(show(&SpeedUp {
         breadcrumbs: page.breadcrumbs(vec![webhook, Breadcrumb::current(texts.speed_up.title)]),
         texts,

@@ -358,10 +358,10 @@ impl ExceededQuota {
 
 /// Names the webhooks with their failures: "This webhook 15, /recovering 10".
 fn describe_shares(texts: &Texts, endpoint: &Endpoint, shares: &QuotaShares) -> String {
-    let name = WebhookName::of(&endpoint.config);
+    let name = WebhookName::of(endpoint);
     let mut parts = vec![format!("{} {}", texts.quota.this_webhook, shares.own)];
     for (sibling, failures) in &shares.siblings {
-        parts.push(format!("{} {failures}", WebhookName::of(&sibling.config).text_next_to(&name)));
+        parts.push(format!("{} {failures}", WebhookName::of(sibling).text_next_to(&name)));
     }
     if shares.others > 0 {
         parts.push(format!("{} {}", texts.quota.other_webhooks, shares.others));

@@ -6,7 +6,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_core::parsing::masking::is_masked;
-use recadero_core::store::records::Config;
+use recadero_core::store::records::Endpoint;
 use url::Url;
 
 /// The longest path that is shown whole, in characters.
@@ -14,6 +14,11 @@ const PATH_CHARS_MAX: usize = 32;
 
 /// The number of characters at the end of a URL that are shown at any width.
 const URL_END_CHARS: usize = 14;
+
+const MASKED_PATH: &str = "/…";
+
+/// This much of the id follows a masked path, which cannot tell two webhooks of a host apart.
+const ID_END_BYTES: usize = 4;
 
 /// A part of a page, usually the text of a link.
 #[derive(Template)]
@@ -30,8 +35,13 @@ pub struct WebhookName {
 impl HtmlSafe for WebhookName {}
 
 impl WebhookName {
-    pub fn of(config: &Config) -> Self {
-        let (host, path) = split_url(&config.url);
+    pub fn of(endpoint: &Endpoint) -> Self {
+        let config = &endpoint.config;
+        let (host, mut path) = split_url(&config.url);
+        if path == MASKED_PATH {
+            let id = endpoint.id.as_str();
+            path = format!("{path} ({})", id.get(id.len().saturating_sub(ID_END_BYTES)..).unwrap_or(id));
+        }
         Self { url: config.url.clone(), description: config.description.clone(), host, path: cut_middle(&path) }
     }
 
@@ -66,7 +76,7 @@ fn split_url(text: &str) -> (String, String) {
     let Some(host) = url.host_str() else { return (text.to_owned(), String::new()) };
     let host = url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
     let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
-    let path = if is_masked(&url) { "/…".to_owned() } else { format!("{}{query}", url.path()) };
+    let path = if is_masked(&url) { MASKED_PATH.to_owned() } else { format!("{}{query}", url.path()) };
     (host, if path == "/" { String::new() } else { path })
 }
 

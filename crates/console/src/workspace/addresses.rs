@@ -71,7 +71,7 @@ async fn add(
     let texts = page.texts;
     let value = submitted.get("address").to_owned();
     let form = AddressForm::new(&page, &workspace);
-    match service.add_notice_address(&workspace, &value).await {
+    match service.add_notice_address(&workspace, &value, Some(texts.language)).await {
         Ok(added) => {
             let result = match added.status {
                 AddressStatus::Confirmed => (texts.addresses.already_confirmed)(&added.address),

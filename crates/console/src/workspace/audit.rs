@@ -172,7 +172,7 @@ async fn webhook_names(
 ) -> Result<BTreeMap<EndpointId, WebhookName>, Problem> {
     let ids: BTreeSet<_> = rows.iter().filter_map(|row| row.entry.endpoint.clone()).collect();
     let endpoints = service.endpoints_among(page.url_access(), workspace, &Vec::from_iter(ids)).await?;
-    Ok(endpoints.into_iter().map(|endpoint| (endpoint.id, WebhookName::of(&endpoint.config))).collect())
+    Ok(endpoints.iter().map(|endpoint| (endpoint.id.clone(), WebhookName::of(endpoint))).collect())
 }
 
 /// Reads the query of the page's URL. An unknown action or actor is ignored.

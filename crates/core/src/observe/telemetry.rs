@@ -35,6 +35,8 @@ names! {
         Durability = "durability",
         /// Redis has lost its data.
         StoreLost = "store_lost",
+        /// Redis is new, but the archive is that of an existing installation.
+        ForeignArchive = "foreign_archive",
     }
     with all;
 }

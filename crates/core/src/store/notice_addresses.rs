@@ -33,6 +33,9 @@ pub struct NoticeAddress {
     pub code: String,
     /// The URL of the page that takes the code. It is stored, so that a notifier needs no public URL.
     pub page: String,
+    /// The language of the e-mail with the link, if it is not that of the workspace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub locale: Option<String>,
     /// When the last e-mail with the link was requested.
     pub requested_ms: u64,
     /// When the owner confirmed it.

@@ -43,7 +43,7 @@ pub async fn write(writer: &EmailWriter, notice: &Notice) -> Result<Option<(Vec<
     let workspace = writer.store.workspace(&notice.workspace).await?.unwrap_or_default();
     let link = added.link();
     let view = &View {
-        texts: Texts::of(Locale::of(&workspace.locale)),
+        texts: Texts::of(Locale::of(added.locale.as_deref().unwrap_or(&workspace.locale))),
         accent: writer.policy.mail_accent.as_deref().unwrap_or(ACCENT),
         platform: &writer.platform,
         link: &link,

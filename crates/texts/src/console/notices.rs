@@ -23,6 +23,10 @@ texts! {
             en: "Add an e-mail address, Slack, Microsoft Teams or your own program below.",
             es: "Puedes indicar un correo electrónico o conectar Slack, Microsoft Teams o tu propio programa más abajo.",
         }
+        confirm_address {
+            en: "To get e-mails, open the link that was sent to your address.",
+            es: "Para recibir correos, abre el enlace que enviamos a tu dirección.",
+        }
         no_address { en: "This workspace has no address.", es: "Este espacio de trabajo no tiene ninguna dirección." }
         no_mail_server {
             en: "No e-mail is sent, because the platform has not set up a mail server.",

@@ -17,6 +17,7 @@ fn command(dev: &Process, line: &str) -> Command {
     command.args(line.split(' ')).env_clear().kill_on_drop(true).stderr(Stdio::piped());
     command.env("RECADERO_API_URL", dev.http()).env("RECADERO_API_TOKEN", ADMIN_TOKEN);
     command.env("RECADERO_OPS_ADDR", dev.ops().replace("http://", "")).env("RECADERO_ADMIN_TOKENS", ADMIN_TOKEN);
+    command.env("RECADERO_RUN_WITHOUT", "archive,encryption,mail");
     command
 }
 

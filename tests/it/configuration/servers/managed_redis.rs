@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use recadero::clock::Clock;
 use recadero::observe::finding::Severity;
 use recadero::store::redis::{Access, Durability, Encryption, Options, inspect};
+use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -139,7 +140,7 @@ async fn without_offsets_a_replica_that_has_caught_up_is_awaited_again() {
     let mut replica = Redis::start_with(&["--replicaof", "127.0.0.1", &primary.port().to_string()]).await;
     until("the replica is online", TIMEOUT, async || primary.info("replication").await.contains("state=online")).await;
     let proxy = RedisProxy::to(primary.port()).await;
-    let service = service_behind(&proxy, primary, &[]).await;
+    let service = service_behind(&proxy, primary, &[("RECADERO_DURABILITY", "auto")]).await;
     let is_missing_after_a_write = async || {
         service.set_advanced_plan("acme").await;
         crate::faults::installation::metric(&service.process, "durability_degraded", "replica_missing").await == 1.0
@@ -245,7 +246,10 @@ fn options(url: String, durability: Durability) -> Options {
 /// Checks that `doctor` finds a problem with these words, and leaves no key behind.
 async fn assert_diagnosed(redis: &Redis, durability: Durability, words: &str) {
     let findings = inspect(options(redis.url(), durability), &Clock::system()).await;
-    let is_named = findings.iter().any(|it| it.severity == Severity::Problem && it.text.contains(words));
+    let missing =
+        recadero_redis::missing_settings(&options(redis.url(), durability), Renewal::default()).await.unwrap();
+    let is_named = findings.iter().any(|it| it.severity == Severity::Problem && it.text.contains(words))
+        || missing.durability.is_some_and(|cause| cause.contains(words));
     assert!(is_named, "{words}: {findings:?}");
     assert_eq!(redis.cli(&["DBSIZE"]).await, ::redis::Value::Int(0));
 }

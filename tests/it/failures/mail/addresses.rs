@@ -111,8 +111,9 @@ async fn added_addresses_are_encrypted_follow_a_new_key_and_are_erased_with_thei
     let service = start(&[("RECADERO_ENCRYPTION_KEYS", &format!("{OLD_KEY},{NEW_KEY}"))]).await;
     add(&service, "ana@acme.test").await;
     let keys: Vec<String> = redis::from_redis_value(service.redis.cli(&["KEYS", "*buy-now"]).await).unwrap();
+    let key = keys.iter().find(|key| key.ends_with(":workspace:buy-now")).unwrap_or_else(|| panic!("{keys:?}"));
     let stored = async || {
-        let value = service.redis.cli(&["HGET", &keys[0], "notices_mail"]).await;
+        let value = service.redis.cli(&["HGET", key, "notices_mail"]).await;
         redis::from_redis_value::<Option<Vec<u8>>>(value).unwrap()
     };
     assert!(!String::from_utf8_lossy(&stored().await.unwrap()).contains("acme.test"));

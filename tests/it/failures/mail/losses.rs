@@ -59,9 +59,9 @@ async fn an_e_mail_says_that_an_endpoint_holds_the_event_that_failed() {
         "Qué pasó: Tu servidor respondió 500",
         "omítelo antes de habilitar",
         "En Chatly, ve a Ajustes → Integraciones → Webhooks y selecciona Habilitar",
-        "  Error: sin conexión\n  at crm.js:7\n",
     ];
     assert_has(&text, &expected);
+    assert!(!text.contains("crm.js"), "{text}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -46,8 +46,8 @@ async fn a_consumer_that_rabbitmq_starts_too_late_does_not_stay() {
 
     proxy.delay_next(BASIC_CONSUME, TOO_LATE);
     let process = Installation::new(&redis.url(), url.as_str()).serve().await;
-    assert!(process.log().contains("timed out after 10 s"), "{}", process.log());
     create_endpoints(&process, &receiver, &LANES).await;
+    until("the subscription times out", TIMEOUT, async || process.log().contains("timed out after 10 s")).await;
     let ledger = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), 80)).finish().await;
     ledger.wait_for_arrival(&receiver, TIMEOUT).await;
     ledger.verify(&receiver, &LANES).report(&[]);

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::{Archived, files};
+use crate::faults::installation::metric;
 use crate::rig::recadero::ADMIN_TOKEN;
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::{TIMEOUT, until};
@@ -19,9 +20,15 @@ async fn another_installation_touches_nothing_and_says_why_until_it_takes_the_ar
     let (production, receiver) = (Archived::start(&[]).await, Receiver::ok().await);
     let own = production.with_events("w", &receiver, 5).await;
     let before = files(&production.root());
-    let staging = beside(&production).await;
+    let mut staging = beside(&production).await;
     let endpoint = staging.service.connect("w", &receiver.url()).await;
-    staging.deliver(&endpoint, &receiver, 5..10).await;
+    // It may have the wrong Redis, and would then discard the events of all other workspaces.
+    let is_held = async |it: &Archived| metric(&it.service.process, "intake_stopped", "foreign_archive").await == 1.0;
+    until("the intake waits", TIMEOUT, async || is_held(&staging).await).await;
+    staging.service.process.term(TIMEOUT).await;
+    staging.service.process.restart().await;
+    staging.publish("w", 5..10).await;
+    until("the intake waits after a restart", TIMEOUT, async || is_held(&staging).await).await;
     staging.until_metric("archive_refused", 1.0).await;
     assert!(staging.service.process.log().contains("belongs to another installation"));
     assert!(super::commands::doctor(&staging, &[]).await.contains("belongs to another installation"));
@@ -31,8 +38,12 @@ async fn another_installation_touches_nothing_and_says_why_until_it_takes_the_ar
     }
     assert_eq!(staging.service.call_endpoint(&endpoint, "GET", "/attempts", Value::Null).await["incomplete"], true);
     assert_eq!(files(&production.root()), before);
+    assert_eq!(receiver.count(), 5);
 
     assert_eq!(staging.run(&["adopt", "--archive"], &[]).await.0, 0);
+    receiver.wait_for(10, TIMEOUT).await;
+    staging.service.until_idle(&endpoint).await;
+    assert!(!is_held(&staging).await);
     staging.until_archived(&endpoint).await;
     production.deliver(&own, &receiver, 10..11).await;
     production.until_metric("archive_refused", 1.0).await;

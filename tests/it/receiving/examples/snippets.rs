@@ -108,7 +108,7 @@ fn example_of(schema: &Value, document: &Value) -> Option<Value> {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_examples_of_the_openapi_document_and_of_errors_are_accepted() {
-    let service = Service::start(&[]).await;
+    let service = Service::start(&[("RECADERO_PUBLIC_URL", "https://hooks.example"), ("RECADERO_ROLES", "api")]).await;
     let endpoint = service.connect("acme", "https://r.example/").await;
     let document = service.call("GET", "/openapi.json", Value::Null).await;
     let mut tried = Vec::new();

@@ -1,6 +1,7 @@
 //! Reads the console. Every viewer opens all pages that an administrator can reach, even without a link to them.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use reqwest::{Client, RequestBuilder, redirect};
 
@@ -71,6 +72,23 @@ fn values_after<'a>(page: &'a str, start: &'a str) -> impl Iterator<Item = Strin
     page.split(start).skip(1).map(value)
 }
 
+/// The paths of the routes that the console's source has. Not each has a link to it.
+fn routes_in(folder: &Path, site: &Site) -> Vec<String> {
+    let mut paths = Vec::new();
+    for entry in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+        if entry.is_dir() {
+            paths.extend(routes_in(&entry, site));
+            continue;
+        }
+        let source = std::fs::read_to_string(entry).unwrap();
+        for route in values_after(&source, ".route(\"").filter(|route| !route.contains("/sign-")) {
+            let route = route.replace("{workspace}", "acme").replace("{event}", "e1");
+            paths.push(route.replace("{endpoint}", &site.endpoints[0].id));
+        }
+    }
+    paths
+}
+
 /// The paths of all pages and their parts. Of those that differ only in the values of their queries, it has one.
 pub async fn all(site: &Site) -> Vec<String> {
     let mut session = Session::open(site, ADMIN_TOKEN, None).await;
@@ -96,6 +114,7 @@ pub async fn all(site: &Site) -> Vec<String> {
     for end in ["/settings", "/edit", "/dropped", "/queue", "/enable", "/events/e1/body", "/audit", "/notices"] {
         assert!(paths.iter().any(|path| path.ends_with(end)), "no link to {end}: {paths:#?}");
     }
+    paths.extend(routes_in(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/crates/console/src")), site));
     paths
 }
 

@@ -67,7 +67,7 @@ pub async fn find(
         if let Some(records) = records {
             latest.show_present(page.texts, &endpoint, &records);
         }
-        Some(Delivery { webhook: WebhookName::of(&endpoint.config), latest })
+        Some(Delivery { webhook: WebhookName::of(&endpoint), latest })
     };
     let mut deliveries: Vec<_> = service
         .endpoints_among(page.url_access(), &at.workspace, &ids)

@@ -38,7 +38,7 @@ async fn ask_skip(page: Page, at: EventPath, State(service): State<Arc<Service>>
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = &page.texts.event;
-    let name = WebhookName::of(&endpoint.config).text();
+    let name = WebhookName::of(&endpoint).text();
     let parent = EndpointPath { workspace: at.workspace.clone(), endpoint: at.endpoint.clone() };
     let breadcrumbs = page.breadcrumbs(vec![Breadcrumb { name, path: Some(endpoint_path(&parent)) }]);
     let enables = is_disabled_by_failures(&endpoint);

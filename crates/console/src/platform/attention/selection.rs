@@ -64,8 +64,7 @@ impl Selection {
 
     pub fn matches(&self, endpoint: &Endpoint) -> bool {
         let has_cause = || cause(endpoint).is_some_and(|cause| cause_param(cause) == self.cause);
-        (self.cause.is_empty() || has_cause())
-            && (self.host.is_empty() || WebhookName::of(&endpoint.config).host == self.host)
+        (self.cause.is_empty() || has_cause()) && (self.host.is_empty() || WebhookName::of(endpoint).host == self.host)
     }
 
     /// `path` is that of the page.
@@ -104,7 +103,7 @@ impl Selection {
     }
 
     pub fn count_hosts(&self, texts: &Texts, path: &str, endpoints: &[&(WorkspaceId, Endpoint)]) -> Vec<Count> {
-        let hosts = endpoints.iter().map(|(_, endpoint)| WebhookName::of(&endpoint.config).host);
+        let hosts = endpoints.iter().map(|(_, endpoint)| WebhookName::of(endpoint).host);
         self.count(texts.attention.others, path, Criterion::Host, hosts.map(|host| (host.clone(), host)))
     }
 

@@ -101,7 +101,7 @@ impl Position {
         let value = match sort.by {
             Column::Created => Some(endpoint.config.created_ms),
             Column::Name => {
-                name = WebhookName::of(&endpoint.config).text().to_lowercase();
+                name = WebhookName::of(endpoint).text().to_lowercase();
                 None
             }
             Column::Status => {

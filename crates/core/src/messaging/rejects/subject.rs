@@ -26,13 +26,19 @@ pub struct Subject {
 impl Subject {
     /// The subject of a [restored](super::restore) message, valid or not. `None` if it names no valid workspace.
     pub fn of(restored: &OutgoingMessage, sources: &Sources) -> Option<Self> {
-        let OutgoingMessage { routing_key, properties, body, .. } = restored.clone();
-        Self::of_received(&Message { tag: Tag(0), routing_key, properties, body, redelivered: false }, sources)
+        Self::of_received(&restored.clone().into(), sources)
     }
 
     pub(super) fn of_received(message: &Message, sources: &Sources) -> Option<Self> {
         let (workspace, contact) = message.workspace_and_contact(sources, BODY_BYTES_MAX)?;
         Some(Self { workspace, contact, rejected_ms: first_rejected_ms(message).unwrap_or(0) })
+    }
+}
+
+/// The message as a router receives it.
+impl From<OutgoingMessage> for Message {
+    fn from(OutgoingMessage { routing_key, properties, body, .. }: OutgoingMessage) -> Self {
+        Self { tag: Tag(0), routing_key, properties, body, redelivered: false }
     }
 }
 

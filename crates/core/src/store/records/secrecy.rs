@@ -12,6 +12,9 @@ use crate::advice::known_answers::location;
 use crate::credentials::receiver_auth::ReceiverAuth;
 use crate::parsing::masking::{Mask, mask_response, mask_urls, masked_url};
 
+/// The headers that describe a request, and carry no credential.
+const DESCRIPTIVE_HEADERS: [&str; 4] = ["accept", "accept-language", "cache-control", "origin"];
+
 /// A configuration as it was before its URLs were masked.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unmasked(Box<Config>);
@@ -67,8 +70,12 @@ impl Config {
     /// Its headers, passwords and signing secrets, in the forms in which a receiver knows them.
     pub fn credentials(&self) -> Mask {
         let mut mask = Mask::default();
-        for (_, value) in &self.headers {
-            mask.add_header(value.as_bytes());
+        for (name, value) in &self.headers {
+            // A value that the URL repeats, such as a shop's name, would spoil the target of a redirect. It is as secret as the URL.
+            let is_descriptive = DESCRIPTIVE_HEADERS.iter().any(|descriptive| name.eq_ignore_ascii_case(descriptive));
+            if !is_descriptive && !self.whole().url.contains(value) {
+                mask.add_header(value.as_bytes());
+            }
         }
         match &self.auth {
             None => {}
@@ -112,5 +119,21 @@ impl Config {
         let mut urls = vec![whole.url_in(row.config_version)?, &whole.url];
         urls.dedup();
         urls.into_iter().map(|url| Url::parse(url).ok()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_header_that_is_no_credential_does_not_spoil_a_response() {
+        let headers = [("Accept", "text/html"), ("X-Shop", "acme"), ("X-Key", "k3y-1")];
+        let config = Config {
+            headers: headers.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+            ..Config::initial("https://acme.example/hook".to_owned(), Vec::new(), 0)
+        };
+        let shown = config.credentials().apply("text/html https://www.acme.example/hook k3y-1");
+        assert_eq!(shown, "text/html https://www.acme.example/hook …");
     }
 }
