@@ -11,9 +11,12 @@ use recadero_amqp::{AmqpPublisher, AmqpRejectedMessages};
 use recadero_api::intake::rejected::RejectedView;
 use recadero_core::clock::Clock;
 use recadero_core::events::event::RejectReason;
+use recadero_core::events::event_types::{EventTypes, UnknownEventTypes};
 use recadero_core::message::{Message, SOURCE_HEADER};
 use recadero_core::publisher::OutgoingMessage;
-use recadero_core::rejects::{LIST_MAX, RejectedMessages, ReplayError, ReplayFilter, Subject, Summary, replay_all};
+use recadero_core::rejects::{
+    BODY_BYTES_MAX, LIST_MAX, RejectedMessages, ReplayError, ReplayFilter, Subject, Summary, replay_all,
+};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::erasure_times::{ErasureTimes, WithoutErased};
 use recadero_redis::{RedisStore, survey};
@@ -162,8 +165,10 @@ impl Filter<'_> {
             return message;
         }
         self.unreadable.fetch_add(1, Ordering::Relaxed);
-        let detail = "source: the sources file of `recadero rejected replay` finds no workspace in it";
-        Message::from(message).to_rejected(&RejectReason::MissingWorkspaceId.with_detail(detail))
+        let message = Message::from(message);
+        let any_type = EventTypes::new([]).with_unknown(UnknownEventTypes::Accept);
+        let rejection = message.decode_with(self.without_erased.sources, &any_type, BODY_BYTES_MAX).err();
+        message.to_rejected(&rejection.unwrap_or_else(|| RejectReason::MissingWorkspaceId.with_detail("")))
     }
 }
 

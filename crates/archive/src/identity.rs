@@ -94,10 +94,11 @@ impl Archive {
         self.standing(KEPT_FOR_WORK).await.map(drop)
     }
 
-    /// Whether the store has never run with or without an archive, and was given that of another. Its process then probably
+    /// Whether the store never had an archive, and was given that of another store. Its process then probably
     /// has the wrong Redis.
     pub async fn has_wrong_store(&self) -> Result<bool> {
-        if self.journal()?.archive_link().await?.state != LinkState::Unknown {
+        let link = self.journal()?.archive_link().await?;
+        if link.identity != 0 || link.state == LinkState::Left {
             return Ok(false);
         }
         match self.standing(Duration::ZERO).await {

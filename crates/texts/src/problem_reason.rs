@@ -117,6 +117,8 @@ pub enum ProblemReason {
     NoMailServer,
     /// The installation lacks the public URL or the storage format that addresses need.
     AddressesUnavailable,
+    /// The workspace has neither settings nor endpoints.
+    WorkspaceNotSetUp,
 
     // Fields
     ControlCharacters,

@@ -14,7 +14,7 @@ use crate::service::{HttpResponse, PARTITIONS, Service, StoreKind, TOKEN, send_r
 promises! {
     a_customer_adds_an_address_which_only_the_button_behind_its_link_confirms,
     the_operators_changes_keep_added_addresses_and_deleting_the_workspace_erases_them,
-    an_address_needs_no_webhook_and_outlasts_the_last_one,
+    an_address_outlasts_the_last_webhook_of_a_workspace_without_settings,
     a_link_works_for_a_week_and_only_while_its_address_exists,
     links_are_limited_for_a_mailbox_and_for_a_workspace_in_all_processes,
     simultaneous_requests_lose_no_address_and_exceed_no_limit,
@@ -120,14 +120,16 @@ async fn the_operators_changes_keep_added_addresses_and_deleting_the_workspace_e
     assert_eq!((statuses(&service).await.len(), confirm(&service, &code).await.status), (0, 404));
 }
 
-async fn an_address_needs_no_webhook_and_outlasts_the_last_one(kind: StoreKind) {
+async fn an_address_outlasts_the_last_webhook_of_a_workspace_without_settings(kind: StoreKind) {
     let plans = Plans { default: "advanced".to_owned(), ..Policy::default().plans };
     let service = Service::with_policy(kind, Policy { plans, ..Policy::default() }).await;
-    assert_eq!(add(&service, "acme", "ana@acme.test").await.status, 200);
     let endpoints = format!("{WORKSPACE}/endpoints");
     let created = service.post(&endpoints, r#"{"url": "https://r.example/", "events": ["*"]}"#).await.body;
+    assert_eq!(add(&service, "acme", "ana@acme.test").await.status, 200);
     assert_eq!(service.delete(&format!("{endpoints}/{}", created["id"].as_str().unwrap())).await.status, 204);
     assert_eq!(statuses(&service).await, ["link_waiting"]);
+    assert_eq!(service.delete(WORKSPACE).await.status, 200);
+    assert!(statuses(&service).await.is_empty());
 }
 
 async fn a_link_works_for_a_week_and_only_while_its_address_exists(kind: StoreKind) {

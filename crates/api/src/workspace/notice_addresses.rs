@@ -205,7 +205,6 @@ impl Service {
         }
         let page = self.confirmation_page()?;
         self.require_plan(workspace).await?;
-        self.keep_workspace(workspace).await?;
         let mut counted = Vec::new();
         let request = LinkRequest { address: &address, page: &page, locale };
         let result = self.request_link(workspace, request, &mut counted).await;
@@ -298,7 +297,7 @@ impl Service {
         match self.store.change_notice_addresses(workspace, change).await? {
             AddressChangeResult::Stored => Ok(true),
             AddressChangeResult::Outdated => Ok(false),
-            AddressChangeResult::NoWorkspace => Err(no_workspace()),
+            AddressChangeResult::NoWorkspace => Err(no_workspace().with_reason(ProblemReason::WorkspaceNotSetUp)),
         }
     }
 

@@ -174,7 +174,6 @@ impl Service {
         if !self.store.put_notice_url(workspace, channel, Some(&target)).await? {
             return Err(crate::workspace::workspaces::no_workspace());
         }
-        self.keep_workspace(workspace).await?;
         describe_change();
         let secret = (channel == Channel::Webhook).then(|| target.secret.clone());
         Ok(NoticeUrlView { secret, ..NoticeUrlView::new(channel, &target) })

@@ -419,16 +419,6 @@ impl Service {
         }
     }
 
-    /// Gives a workspace without settings the default ones. Otherwise it would end with its last endpoint, and so would its
-    /// recipients of notices.
-    pub(crate) async fn keep_workspace(&self, workspace: &WorkspaceId) -> Result<(), StoreError> {
-        let state = self.workspace(workspace).await?;
-        if !state.is_set {
-            self.store.put_workspace_if(workspace, None, &state.record).await?;
-        }
-        Ok(())
-    }
-
     /// Stores the first settings of a workspace. Of two concurrent requests, one fails.
     async fn create_workspace(&self, workspace: &WorkspaceId, settings: Settings) -> Result<WorkspaceState, Problem> {
         let record = settings.apply(None, &self.policy.plans)?;

@@ -16,7 +16,7 @@ mod subject;
 
 use async_trait::async_trait;
 
-pub use self::subject::Subject;
+pub use self::subject::{BODY_BYTES_MAX, Subject};
 use self::subject::{first_rejected_ms, time_header};
 use super::publisher::{BrokerError, OutgoingMessage};
 use crate::events::event::{Header, RejectReason, Rejection};

@@ -35,7 +35,7 @@ names! {
         Durability = "durability",
         /// Redis has lost its data.
         StoreLost = "store_lost",
-        /// Redis is new, but the archive is that of an existing installation.
+        /// Redis never had an archive, and was given that of another installation.
         ForeignArchive = "foreign_archive",
     }
     with all;

@@ -16,9 +16,6 @@ const MASK: &str = "…";
 /// The mask as a part of a URL that was parsed.
 const ENCODED_MASK: &str = "%E2%80%A6";
 
-/// More lowercase letters than these are rather a key than a word.
-const WORD_BYTES_MAX: usize = 10;
-
 /// Masks everything after the host in each URL of a text.
 pub fn mask_urls(text: &str) -> String {
     let mut masked = String::new();
@@ -51,17 +48,11 @@ pub fn is_masked(url: &Url) -> bool {
 pub fn mask_response(response: &str, url: &Url) -> String {
     let encoded = &url[Position::BeforePath..];
     let decoded = percent_decode_str(encoded).decode_utf8_lossy();
-    let mut parts = Vec::new();
+    let mut parts = vec![url.path().trim_start_matches('/')];
     for form in [encoded, &decoded] {
-        let (path, query) = form.split_once('?').unwrap_or((form, ""));
-        // The key of some services is a plain word, but only at the end of the path or as a value.
-        parts.push(path.trim_start_matches('/'));
-        parts.extend(path.trim_end_matches('/').rsplit('/').next());
-        parts.extend(query.split('&').filter_map(|pair| pair.rsplit('=').next()));
-        let segments = form.split(['/', '?', '&', '=']);
+        parts.extend(form.split(['/', '?', '&', '=']));
         // No escaping changes letters and digits.
-        let words = form.split(|c: char| !c.is_ascii_alphanumeric());
-        parts.extend(segments.chain(words).filter(|part| !is_plain_word(part)));
+        parts.extend(form.split(|c: char| !c.is_ascii_alphanumeric()));
     }
     // Everybody sees these words anyway.
     let shown = format!("webhooks {}", url.host_str().unwrap_or_default());
@@ -72,20 +63,9 @@ pub fn mask_response(response: &str, url: &Url) -> String {
     mask.apply(&mask_urls(response))
 }
 
-fn is_plain_word(text: &str) -> bool {
-    text.len() <= WORD_BYTES_MAX && text.bytes().all(|byte| byte.is_ascii_lowercase())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn plain_words_of_a_url_stay_unless_they_can_be_its_key() {
-        let url = Url::parse("https://a.example/workflows/orders/topic?version=blue").unwrap();
-        let response = "orders: this version of workflows lacks topic and blue";
-        assert_eq!(mask_response(response, &url), "orders: this version of workflows lacks … and …");
-    }
 
     #[test]
     fn a_response_shows_nothing_of_the_path_and_the_query() {

@@ -51,7 +51,6 @@ pub(crate) fn choose(
         ArchiveReply::Plan(archived) => *archived,
         ArchiveReply::NoPayloads => return Ok(stored.plan),
         ArchiveReply::Unreadable(error) if stored.plan.events == 0 => return Err(error.into()),
-        ArchiveReply::Unreadable(_) if stored.has_all(circumstances) => return Ok(stored.plan),
         ArchiveReply::Unreadable(error) => {
             return Ok(ReplayPlan { missing: Missing::after_failure(error), ..stored.plan });
         }
@@ -90,11 +89,6 @@ pub(crate) fn advise(stored: &StoredPlan, archive: &ArchiveReply, since_ms: u64)
 }
 
 impl StoredPlan {
-    /// Whether the replay is of dropped events, and the store still has them all.
-    fn has_all(&self, circumstances: Circumstances) -> bool {
-        is_of_dropped(&self.plan.filter) && self.plan.events > 0 && circumstances.dropped_gone == 0
-    }
-
     /// How many of its events were received since the archive begins.
     fn recent(&self) -> u64 {
         self.plan.events.saturating_sub(self.older)
@@ -108,8 +102,10 @@ fn is_archive_better(stored: &StoredPlan, archived: &ArchivedPlan, circumstances
         return true;
     }
     if archived.is_estimate() {
-        // The archive may have more than it has estimated.
-        return !stored.has_all(circumstances);
+        // The archive may have more than it has estimated, unless the replay is of dropped events and the store has them all.
+        let store_has_all =
+            is_of_dropped(&stored.plan.filter) && stored.plan.events > 0 && circumstances.dropped_gone == 0;
+        return !store_has_all;
     }
     // The store can count too many, because it does not know when an event was first received, or whether a copy was delivered.
     // So an archive that lacks nothing is right even if it has fewer.

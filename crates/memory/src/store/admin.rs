@@ -53,6 +53,7 @@ impl AdminStore for MemoryStore {
         workspace.creation_order.clear();
         workspace.external_ids.clear();
         workspace.record = None;
+        workspace.is_kept_for_recipients = false;
         workspace.is_deleted = true;
         workspace.partial_events.clear();
         workspace.error_quota.failures = ErrorWindow::default();
@@ -137,6 +138,7 @@ impl AdminStore for MemoryStore {
     async fn delete_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<u64>> {
         let mut state = self.lock();
         let now_ms = state.now_ms;
+        let has_recipients = state.outbox_of(workspace).has_recipients(workspace);
         let Some(changed) = state.workspaces.get_mut(workspace) else { return Ok(None) };
         let Some(deleted) = changed.endpoints.remove(endpoint) else { return Ok(None) };
         changed.creation_order.retain(|id| id != endpoint);
@@ -145,9 +147,7 @@ impl AdminStore for MemoryStore {
         }
         changed.error_quota.failures.remove_endpoint(endpoint);
         changed.raise_routing_version(now_ms);
-        if !changed.exists() {
-            state.outbox_of(workspace).delete_recipients(workspace);
-        }
+        changed.is_kept_for_recipients = has_recipients;
         Ok(Some(deleted.backlog_events))
     }
 

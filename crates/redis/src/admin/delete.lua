@@ -37,6 +37,14 @@ local function delete_endpoint(endpoint)
   return waiting
 end
 
+-- Recipients of notices outlast the last endpoint, because its owner may be replacing it.
+local function has_recipients()
+  for _, channel in ipairs(PEOPLE_CHANNELS) do
+    if call('HEXISTS', workspace.key, RECIPIENTS_PREFIX .. channel) == 1 then return true end
+  end
+  return false
+end
+
 local dropped = 0
 for i = 1, #endpoints do
   if exists(endpoints[i]) then dropped = dropped + delete_endpoint(endpoints[i]) end
@@ -44,16 +52,16 @@ end
 replace_routing(workspace.key, args.routing)
 if args.deletes_workspace then
   call('HDEL', workspace.key, 'record', 'plan', 'rate', 'retention')
+  for _, channel in ipairs(PEOPLE_CHANNELS) do call('HDEL', workspace.key, RECIPIENTS_PREFIX .. channel) end
   call('HSET', workspace.key, 'deleted_version', args.routing.version)
   raise_token_generation(workspace.key, workspace.partition.key)
   delete_partial_events(workspace)
   if may_be_archived(workspace.partition) then mark_erased(workspace, ERASED_WORKSPACE) end
 end
-if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then
+if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 and not has_recipients() then
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))
   -- Without its last workspace, the store would look like one that was never used.
   call('HSET', workspace.partition.key, 'had_workspace', 1)
-  for _, channel in ipairs(PEOPLE_CHANNELS) do call('HDEL', workspace.key, RECIPIENTS_PREFIX .. channel) end
 end
 save()
 return delete_reply{dropped = dropped}

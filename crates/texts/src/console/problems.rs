@@ -206,6 +206,10 @@ texts! {
                     es: "Aún no puedes indicar una dirección aquí. Para recibir correos, pide al soporte de la \
                          plataforma que registre la tuya.",
                 }
+                ProblemReason::WorkspaceNotSetUp => {
+                    en: "Add a webhook first.",
+                    es: "Crea primero un webhook.",
+                }
                 ProblemReason::RejectedEventNotFound => {
                     en: "This event is no longer in the list.",
                     es: "Este evento ya no está en la lista.",

@@ -10,7 +10,7 @@ use crate::ids::{ContactHash, WorkspaceId};
 use crate::messaging::publisher::OutgoingMessage;
 
 /// The largest body in which the subject is looked for, in bytes. No installation accepts a larger event.
-const BODY_BYTES_MAX: usize = 16 << 20;
+pub const BODY_BYTES_MAX: usize = 16 << 20;
 
 /// What decides whether an erasure covers a rejected message.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -70,10 +70,11 @@ impl Config {
     /// Its headers, passwords and signing secrets, in the forms in which a receiver knows them.
     pub fn credentials(&self) -> Mask {
         let mut mask = Mask::default();
+        let origin = mask_urls(&self.url);
         for (name, value) in &self.headers {
-            // A value that the URL repeats, such as a shop's name, would spoil the target of a redirect. It is as secret as the URL.
+            // Everybody sees a value that the host repeats, such as a shop's name. Its mask would spoil the target of a redirect.
             let is_descriptive = DESCRIPTIVE_HEADERS.iter().any(|descriptive| name.eq_ignore_ascii_case(descriptive));
-            if !is_descriptive && !self.whole().url.contains(value) {
+            if !is_descriptive && !origin.contains(value) {
                 mask.add_header(value.as_bytes());
             }
         }

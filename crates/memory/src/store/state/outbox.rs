@@ -98,6 +98,12 @@ impl Outbox {
         }
     }
 
+    /// Whether a workspace has URLs or addresses.
+    pub fn has_recipients(&self, workspace: &WorkspaceId) -> bool {
+        self.urls.get(workspace).is_some_and(|urls| !urls.is_empty())
+            || self.addresses.get(workspace).is_some_and(|addresses| !addresses.is_empty())
+    }
+
     /// Deletes the URLs and addresses of a workspace.
     pub fn delete_recipients(&mut self, workspace: &WorkspaceId) {
         self.urls.remove(workspace);

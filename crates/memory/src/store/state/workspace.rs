@@ -22,6 +22,8 @@ pub struct WorkspaceState {
     pub record: Option<Workspace>,
     /// Whether it was deleted, and has had no record and no endpoint since.
     pub is_deleted: bool,
+    /// Whether it had recipients of notices when it last lost an endpoint.
+    pub is_kept_for_recipients: bool,
     pub routing_version: u64,
     pub token_generation: u64,
     pub endpoints: BTreeMap<EndpointId, EndpointState>,
@@ -58,9 +60,9 @@ impl WorkspaceState {
         self.record.as_ref().map(|record| record.plan.as_str())
     }
 
-    /// Whether the workspace was set or has endpoints.
+    /// Whether the workspace was set, has endpoints, or has outlasted them.
     pub fn exists(&self) -> bool {
-        self.record.is_some() || !self.endpoints.is_empty()
+        self.record.is_some() || !self.endpoints.is_empty() || self.is_kept_for_recipients
     }
 
     /// Whether the data is that of a workspace that was never used, so it need not be stored.
