@@ -48,6 +48,8 @@ SETTINGS = {
     "RECADERO_DEFAULT_PLAN": "advanced",
     "RECADERO_DURABILITY": "memory",
     "RECADERO_GENTLE_ENABLE": "false",
+    # The known ids are published again with other content, and must count as duplicates in every release.
+    "RECADERO_ID_CONFLICTS": "discard",
     "RECADERO_LOG_PAYLOADS": "5",
     "RECADERO_MAIL_FROM": "webhooks@example.com",
     "RECADERO_PUBLIC_URL": "http://webhooks.example.com",

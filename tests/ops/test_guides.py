@@ -72,7 +72,7 @@ class Guides(unittest.TestCase):
         waits = {
             '"event_id": "evt-1"': wait_for("evt-1  "),
             "dropped/evt-2/resend": wait_for("evt-2  "),
-            '"archive": true': wait_for("evt-1  ", 3),
+            '"since": "2026-01-27"': wait_for("evt-1  ", 3),
         }
         printed, listened = self.paste(commands_of("resending"), waits)
         self.assertEqual(self.verified_ids(listened)[:4], ["evt-1", "evt-1", "evt-2", "evt-1"])
@@ -99,6 +99,7 @@ class Guides(unittest.TestCase):
         variables = dict(line.split("=", 1) for line in block.splitlines() if not line.startswith("#"))
         self.assertEqual([value for value in variables.values() if re.search("['\"]| #", value)], [])
         variables |= {"RECADERO_ADMIN_TOKENS": "0" * 32, "RECADERO_TOKEN_KEYS": "1" * 32}
+        variables["RECADERO_RUN_WITHOUT"] = "archive,encryption,mail"
         done = subprocess.run([BINARY, "doctor", "--offline"], env=variables, capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 

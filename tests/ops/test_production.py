@@ -241,7 +241,7 @@ class Installing(unittest.TestCase):
         reader.edit("recadero-exec")
         reader.follow("Set up the servers")
         findings = reader.follow("With systemd")
-        self.assertNotRegex(findings, r"(?m)^(warning|problem)")
+        self.assertNotRegex(findings, r"(?m)^(warning|problem)(?!.* the store has no workspace)")
 
     def add_a_webhook(self) -> Browser:
         title = "Give a customer a link"

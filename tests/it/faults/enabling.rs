@@ -52,7 +52,9 @@ impl Stage {
     /// Enables or disables the endpoint.
     async fn change(&self, action: &str) {
         let path = format!("/v1/workspaces/w0/endpoints/{}/{action}", self.endpoint);
-        let (status, body) = self.processes[0].api("POST", &path, Some(&json!({}))).await;
+        // Restoring would wait for the attempts in progress.
+        let request = if action == "enable" { json!({"backlog": "deliver"}) } else { json!({}) };
+        let (status, body) = self.processes[0].api("POST", &path, Some(&request)).await;
         assert!((200..300).contains(&status), "{action}: {status} {body}");
     }
 

@@ -234,16 +234,28 @@ async fn two_memory_stores_agree_and_the_operations_cover_every_result() {
 
 /// Compares the memory store with Redis. Each of the `expected` texts must occur in a result.
 async fn assert_stores_agree(run: Run, expected: &[&'static str]) {
+    assert_eq!(compare_stores(run, expected).await, [] as [&str; 0], "these results never occurred");
+}
+
+/// Fails if the stores differ. Returns the `expected` texts that no result has.
+async fn compare_stores(run: Run, expected: &[&'static str]) -> Vec<&'static str> {
     let memory = (&open_memory as &Open, policy(run.profile, run.seed));
     let redis = (&open_redis as &Open, policy(run.profile, run.seed));
-    let missing = run.compare(memory, redis, expected).await.unwrap_or_else(|difference| panic!("{difference}"));
-    assert_eq!(missing, [] as [&str; 0], "these results never occurred");
+    run.compare(memory, redis, expected).await.unwrap_or_else(|difference| panic!("{difference}"))
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_batches() {
-    assert_stores_agree(Run::new(Profile::Batches, 100, OPS / 2), BATCH_RESULTS).await;
+    // Not every run has every result, and any change of a rule alters which. So runs follow each other until all have occurred.
+    let mut missing = BATCH_RESULTS.to_vec();
+    for seed in 100..110 {
+        missing = compare_stores(Run::new(Profile::Batches, seed, OPS / 2), &missing).await;
+        if missing.is_empty() {
+            return;
+        }
+    }
+    panic!("these results never occurred: {missing:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

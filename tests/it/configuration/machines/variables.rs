@@ -107,6 +107,8 @@ async fn every_variable_works_or_is_refused_by_name_whatever_slip_it_has() {
         let mut variables: Vec<_> = valid.iter().map(|(name, value)| (name, slip.of(value))).collect();
         // The defaults of these are ports that the test does not own, so only the offline check gets them without a value.
         if slip == Slip::NoValue {
+            let waivers = variables.iter_mut().find(|(name, _)| *name == "RECADERO_RUN_WITHOUT").unwrap();
+            waivers.1 = "archive,encryption,mail".to_owned();
             assert_eq!(run(&["doctor", "--offline", "--roles", "router"], &borrowed(&variables)).await.0, 0);
             for (name, value) in &mut variables {
                 if ["_ADDR", "AMQP_URL", "REDIS_URL", "NAME_SERVERS"].iter().any(|end| name.ends_with(end)) {

@@ -117,6 +117,7 @@ async fn broker_connected_is_1_only_if_all_queues_are_consumed() {
     let servers = [("RECADERO_REDIS_URL", &*redis.url()), ("RECADERO_AMQP_URL", rabbit.url())];
     let others = [("RECADERO_AMQP_QUEUES", "3"), ("RECADERO_DECLARE", "false")];
     let process = Process::serve(&[servers[0], servers[1], others[0], others[1]]).await;
+    crate::faults::installation::set_plan(&process, "acme").await;
     let connection = rabbit.connection().await;
     let channel = connection.create_channel().await.unwrap();
     for queue in 0..2 {

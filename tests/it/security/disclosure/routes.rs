@@ -15,7 +15,7 @@ fn body(site: &Site, method: &str, path: &str) -> Value {
         ("POST", "check") => json!({"endpoints": [{"id": site.endpoints[0].id, "body": {"url": site.notices.url()}}]}),
         ("POST", "events" | "test") if !path.contains("notices") => json!({"event_type": "message.sent"}),
         ("POST", "match") => json!({"event_type": "message.sent", "pattern": {"contact": {"id": [7]}}}),
-        ("POST", "verify") => json!({"headers": {"webhook-id": "e1"}}),
+        ("POST", "verify") => json!({"headers": {"webhook-id": "e1"}, "body": "{}"}),
         ("POST", "recover") => json!({"since": "2020-01-01T00:00:00Z"}),
         ("PUT", "{workspace}") => json!({"plan": "advanced"}),
         ("PUT", "{channel}") => json!({"url": site.notices.url()}),
