@@ -43,6 +43,7 @@ impl Default for WorkspaceState {
         Self {
             record: None,
             is_deleted: false,
+            is_kept_for_recipients: false,
             routing_version: ROUTING_VERSION_FIRST,
             token_generation: 0,
             endpoints: BTreeMap::new(),
