@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::{Components, watch_broker};
+use super::Components;
 
 /// An archive that does not answer within this time does not hold up the intake.
 const ARCHIVE_WAIT_MAX: Duration = Duration::from_secs(5);
@@ -31,7 +31,7 @@ impl Intake {
         let Components { store, broker, telemetry, .. } = &components;
         stop.run_until_cancelled(first_workspace::wait(&**store, &**broker, &self.health, telemetry)).await;
         if let Some(archive) = &self.archive {
-            stop.run_until_cancelled(wait_for_own_archive(archive, &components, &stop)).await;
+            stop.run_until_cancelled(wait_for_own_archive(archive, &components, &self.health)).await;
         }
         for router in self.routers {
             tasks.spawn(router.with_intake_health(self.health.clone()).run(stop.clone()));
@@ -40,21 +40,16 @@ impl Intake {
 }
 
 /// A platform creates workspaces all the time, so a wrong store soon has one. The archive then still tells it from the right one.
-async fn wait_for_own_archive(archive: &Archive, components: &Components, stop: &CancellationToken) {
+async fn wait_for_own_archive(archive: &Archive, components: &Components, health: &IntakeHealth) {
     if !matches!(timeout(ARCHIVE_WAIT_MAX, archive.has_wrong_store()).await, Ok(Ok(true))) {
         return;
     }
     let telemetry = &components.telemetry;
     let reason = Some(IntakeStop::ForeignArchive);
     telemetry.emit(&TelemetryEvent::Intake { is_running: false, reason, detail: Some(&Refusal::Foreign.to_string()) });
-    let is_own = async {
-        while !matches!(archive.has_wrong_store().await, Ok(false)) {
-            sleep(EXAMINE_ARCHIVE_EVERY).await;
-        }
-    };
-    tokio::select! {
-        biased;
-        () = is_own => telemetry.emit(&TelemetryEvent::Intake { is_running: true, reason: None, detail: None }),
-        () = watch_broker(components.publisher.clone(), telemetry.clone(), stop.clone()) => {}
+    while !matches!(archive.has_wrong_store().await, Ok(false)) {
+        first_workspace::prepare_broker(&*components.broker, health).await;
+        sleep(EXAMINE_ARCHIVE_EVERY).await;
     }
+    telemetry.emit(&TelemetryEvent::Intake { is_running: true, reason: None, detail: None });
 }

@@ -40,16 +40,21 @@ pub async fn wait(
     }
 }
 
+/// Declares the queues and reports the broker, in place of routers that have not started. Returns whether that has worked.
+pub async fn prepare_broker(broker: &dyn Broker, intake_health: &IntakeHealth) -> bool {
+    let error = broker.prepare().await.err();
+    for queue in 0..broker.queues() {
+        intake_health.update_broker(queue, error.as_ref());
+    }
+    error.is_none()
+}
+
 /// Never returns.
 async fn watch_broker(broker: &dyn Broker, intake_health: &IntakeHealth, telemetry: &Telemetry) {
     let mut has_waiting_events = false;
     telemetry.emit(&TelemetryEvent::NoWorkspaces { has_waiting_events });
     loop {
-        let error = broker.prepare().await.err();
-        for queue in 0..broker.queues() {
-            intake_health.update_broker(queue, error.as_ref());
-        }
-        if error.is_none() && has_messages(broker).await != has_waiting_events {
+        if prepare_broker(broker, intake_health).await && has_messages(broker).await != has_waiting_events {
             has_waiting_events = !has_waiting_events;
             telemetry.emit(&TelemetryEvent::NoWorkspaces { has_waiting_events });
         }

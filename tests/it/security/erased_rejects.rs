@@ -124,7 +124,8 @@ async fn an_erasure_covers_a_message_that_was_rejected_again_before_its_mapping_
     let (status, output) = command(&service, &["replay"], &wrong).await;
     assert!(status == 0 && output.starts_with("0 replayed\n1 still rejected"), "{output}");
     let rows = until_rejected(&service, 1).await;
-    assert!(rows[0]["detail"].as_str().unwrap().contains("/tennant"), "{rows:?}");
+    let (_, listed) = command(&service, &["list"], &wrong).await;
+    assert!(listed.contains("/tennant"), "it has the reason that its mapping gives: {listed}");
     let (status, output) = command(&service, &["replay"], &[]).await;
     assert!(status == 1 && output.contains("set RECADERO_SOURCES_FILE"), "{output}");
     let (status, output) = command(&service, &["replay", rows[0]["id"].as_str().unwrap()], &right).await;

@@ -1,6 +1,6 @@
 //! An archive belongs to one store.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{Archived, files};
 use crate::faults::installation::metric;
@@ -36,12 +36,13 @@ async fn another_installation_touches_nothing_and_says_why_until_it_takes_the_ar
         let (status, output) = staging.run(&["archive", command], &[]).await;
         assert!(status == 1 && output.contains("adopt --archive"), "{output}");
     }
+    staging.service.call_endpoint(&endpoint, "POST", "/test", json!({"event_type": "message.sent"})).await;
     assert_eq!(staging.service.call_endpoint(&endpoint, "GET", "/attempts", Value::Null).await["incomplete"], true);
     assert_eq!(files(&production.root()), before);
-    assert_eq!(receiver.count(), 5);
+    assert_eq!(receiver.count(), 6, "only the test has arrived");
 
     assert_eq!(staging.run(&["adopt", "--archive"], &[]).await.0, 0);
-    receiver.wait_for(10, TIMEOUT).await;
+    receiver.wait_for(11, TIMEOUT).await;
     staging.service.until_idle(&endpoint).await;
     assert!(!is_held(&staging).await);
     staging.until_archived(&endpoint).await;

@@ -11,6 +11,7 @@ fn body(site: &Site, method: &str, path: &str) -> Value {
     let endpoint = json!({"url": site.receiver.url(), "events": ["comment.created"]});
     match (method, path.rsplit('/').next().unwrap()) {
         ("POST", "staff-tokens") => json!({"name": "n"}),
+        ("POST", "addresses") => json!({"address": "ana@acme.test"}),
         ("POST", "endpoints") => endpoint,
         ("POST", "check") => json!({"endpoints": [{"id": site.endpoints[0].id, "body": {"url": site.notices.url()}}]}),
         ("POST", "events" | "test") if !path.contains("notices") => json!({"event_type": "message.sent"}),
