@@ -1,6 +1,6 @@
 //! An archive belongs to one store.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{Archived, files};
 use crate::faults::installation::metric;
@@ -36,18 +36,17 @@ async fn another_installation_touches_nothing_and_says_why_until_it_takes_the_ar
         let (status, output) = staging.run(&["archive", command], &[]).await;
         assert!(status == 1 && output.contains("adopt --archive"), "{output}");
     }
-    staging.service.call_endpoint(&endpoint, "POST", "/test", json!({"event_type": "message.sent"})).await;
-    assert_eq!(staging.service.call_endpoint(&endpoint, "GET", "/attempts", Value::Null).await["incomplete"], true);
     assert_eq!(files(&production.root()), before);
-    assert_eq!(receiver.count(), 6, "only the test has arrived");
+    assert_eq!(receiver.count(), 5);
 
     assert_eq!(staging.run(&["adopt", "--archive"], &[]).await.0, 0);
-    receiver.wait_for(11, TIMEOUT).await;
+    receiver.wait_for(10, TIMEOUT).await;
     staging.service.until_idle(&endpoint).await;
     assert!(!is_held(&staging).await);
     staging.until_archived(&endpoint).await;
     production.deliver(&own, &receiver, 10..11).await;
     production.until_metric("archive_refused", 1.0).await;
+    assert_eq!(production.service.call_endpoint(&own, "GET", "/attempts", Value::Null).await["incomplete"], true);
     assert_eq!(staging.export(&[]).await.iter().filter(|line| line["kind"] == "event").count(), 10);
 }
 
