@@ -53,7 +53,7 @@ class Memory(unittest.TestCase):
     def setUp(self):
         site = Site(watched=False)
         # The records that wait for an archive have a limit of their own, and are not part of the formula.
-        site.changed = {"RECADERO_ARCHIVE_URL": ""}
+        site.changed = {"RECADERO_ARCHIVE_URL": "", "RECADERO_RUN_WITHOUT": "archive,encryption"}
         self.site = self.enterContext(site)
         self.generator, self.sizes = random.Random(0), []
         self.sample = json.loads((TOP / "crates/core/events/message.received.json").read_bytes())

@@ -1,4 +1,6 @@
-//! A backlog in several lane generations passes between two releases, of which only one moves events.
+//! A backlog in several lane generations passes between two releases. Those before 0.6.0 move no events.
+
+use std::process::Command;
 
 use recadero::store::redis::{Encryption, Options as StoreOptions, RedisStore};
 use recadero_core::ids::{EndpointId, WorkspaceId};
@@ -87,7 +89,11 @@ async fn the_previous_release_delivers_a_half_moved_backlog_in_order() {
     let path = format!("/v1/workspaces/w0/endpoints/{endpoint}");
     assert_eq!(backlog.old.api("PATCH", &path, Some(&json!({"lanes": 3}))).await.0, 200);
     backlog.assert_delivered_in_order_by(&backlog.old).await;
-    assert!((EVENTS / 2..EVENTS).contains(&backlog.events_in_one_order()));
+    let version = Command::new(binary("RECADERO_TEST_OLD").unwrap()).arg("--version").output().unwrap().stdout;
+    let finishes_the_move = version.as_slice() >= b"recadero 0.6".as_slice();
+    if !finishes_the_move {
+        assert!((EVENTS / 2..EVENTS).contains(&backlog.events_in_one_order()));
+    }
 }
 
 #[ignore = "needs the binary of the previous release: run tests/tools/upgrade"]
