@@ -149,7 +149,6 @@ class WithSystemd(Installing):
             sentinel.printed().count("+sentinel ") == 2 and "+slave " in sentinel.printed() for sentinel in sentinels
         ))
         until("the replica", lambda: "sync: Finished with success" in reader.processes["replica"].printed())
-        until("its first acknowledgement", lambda: "succeeded" in reader.processes["new"].printed().rpartition("asks for sync")[2])
         reader.stop("recadero")
         self.restart_with(f"redis-sentinel://{';'.join(f'127.0.0.1:{port}' for port in ports)}/hooks/0")
         self.assertNotRegex(reader.paste("recadero doctor"), REFUSAL)

@@ -79,8 +79,7 @@ impl Check {
     async fn for_auto(connector: &Connector, connection: &mut Connection, keys: &Keys) -> Result<Self> {
         let persistence = Persistence::read(connection).await?;
         if persistence.has_replicas {
-            let has_failover = connector.has_sentinels() || !connection.is_one_server();
-            if !has_failover && persistence.file == AppendOnlyFile::SyncedEverySecond {
+            if !connector.has_failovers() && persistence.file == AppendOnlyFile::SyncedEverySecond {
                 return Ok(Self::AllReplicasAndNextSync);
             }
             return Ok(Self::AllReplicas);

@@ -27,6 +27,9 @@ use crate::{maintenance::memory, replication};
 
 const SUBJECT: &str = "redis";
 
+/// How long a replica may take to confirm that it has the latest write.
+const REPLICA_WAIT_MS: u64 = 500;
+
 /// The oldest supported major version of Redis. Valkey also reports the version of Redis that it is compatible with.
 const MAJOR_VERSION_MIN: u64 = 7;
 
@@ -182,7 +185,8 @@ impl Inspector {
 
     async fn check_wait(&mut self) -> Result<()> {
         let mut wait = redis::cmd("WAIT");
-        wait.arg(0).arg(1);
+        // Waiting for none would count only the replicas that happen to have reported the latest write.
+        wait.arg(1).arg(REPLICA_WAIT_MS);
         match self.connection.send_to_all_primaries(wait).await {
             Err(error) if is_command_unavailable(&error) => {
                 self.add(Severity::Warning, replication::refusal("WAIT", &error.to_string()));
