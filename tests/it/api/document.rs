@@ -22,6 +22,11 @@ checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "404",
 include-operation-id = ["erase_contact"]
 checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "404", "409", "422", "429", "5xx"]
 
+# Only a new workspace needs a plan. The rules for an e-mail address are in its description.
+[[operations]]
+include-operation-id = ["set_workspace", "add_notice_address"]
+checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "404", "409", "412", "422", "429", "5xx"]
+
 # 412: whether `If-Match` matches depends on the stored version. Other checks of these operations still apply.
 [[operations]]
 include-operation-id = ["change_endpoint", "delete_endpoint", "rotate_secret", "finish_secret_rotation"]

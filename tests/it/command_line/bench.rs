@@ -178,7 +178,8 @@ async fn a_platform_on_a_cluster_is_measured_on_all_primaries() {
     let cluster = crate::rig::redis_cluster::RedisCluster::start_without_replicas(&[]).await;
     let (urls, rabbit) = (cluster.urls(), Rabbit::shared().await);
     let servers = [("RECADERO_REDIS_URL", &*urls), ("RECADERO_AMQP_URL", rabbit.url())];
-    let load = "bench --json --platform --workspaces 100 --events 500 --log-events 20 --queues 2 --redis-delay 0s";
+    let load = "bench --json --platform --workspaces 100 --events 500 --log-events 20 --queues 2 --durability memory \
+                --redis-delay 0s";
     let load: Vec<_> = load.split(' ').collect();
     let (status, output) = run_within(RUN_MAX, &load, &servers).await;
     assert!(status == 0 && output.contains(r#""right": true"#), "{output}");

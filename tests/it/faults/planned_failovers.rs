@@ -104,13 +104,14 @@ async fn behind_haproxy_a_dead_replica_is_awaited_for_thirty_seconds_only_if_sen
         println!("{finding}: the intake waited {waited:?}");
         assert!((seconds..seconds + 15).contains(&waited.as_secs()), "{finding}: {waited:?}");
 
-        // A new process has to wait as well, for longer than a write usually may.
-        let (status, output) = run_within(TIMEOUT, &["adopt"], &installation.variables()).await;
-        assert_eq!(status, 0, "{output}");
-
         servers[0].cli(&["ACL", "SETUSER", "default", "-wait"]).await;
         let (_, findings) = run(&["doctor", "--management-url", &receiver.url()], &installation.variables()).await;
         assert!(findings.contains("WAIT is refused") && !findings.contains("writes wait"), "{findings}");
+        servers[0].cli(&["ACL", "SETUSER", "default", "+wait"]).await;
+
+        // A new process has to wait as well, for longer than a write usually may.
+        let (status, output) = run_within(TIMEOUT, &["adopt"], &installation.variables()).await;
+        assert_eq!(status, 0, "{output}");
     }
 }
 
