@@ -22,9 +22,9 @@ checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "404",
 include-operation-id = ["erase_contact"]
 checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "404", "409", "422", "429", "5xx"]
 
-# Only a new workspace needs a plan. The rules for an e-mail address are in its description.
+# Only a new workspace needs a plan.
 [[operations]]
-include-operation-id = ["set_workspace", "add_notice_address"]
+include-operation-id = ["set_workspace"]
 checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "404", "409", "412", "422", "429", "5xx"]
 
 # 412: whether `If-Match` matches depends on the stored version. Other checks of these operations still apply.
@@ -75,13 +75,13 @@ async fn the_document_is_valid_and_its_operations_have_unique_ids() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
-    let service = Service::start(&[
+    let variables = [
         ("RECADERO_TIMEOUT", "250ms"),
         ("RECADERO_TOKEN_KEYS", "a-key-for-workspace-tokens-0123456789"),
         ("RECADERO_QUOTA_LIMIT", "100000"),
         ("RECADERO_RETRY_DELAYS", "1s"),
-    ])
-    .await;
+    ];
+    let service = Service::start(&variables).await;
     let dead = json!({"url": "http://127.0.0.1:1/", "events": ["*"]});
     let endpoint = service.connect_with("fuzz", dead).await;
     service.publisher.event("message.sent", "fuzz", "fuzzed", b"{}").await;
@@ -106,6 +106,7 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
     for request in ["NewWorkspace", "WorkspaceChange"] {
         schemas[request]["properties"]["notify"]["items"]["pattern"] = json!("^[a-z]{1,20}@[a-z]{1,20}\\.example$");
     }
+    schemas["NewNoticeAddress"]["properties"]["address"]["pattern"] = json!("^[a-z]{1,20}@[a-z]{1,20}\\.example$");
     for request in ["NewEndpoint", "EndpointChange"] {
         schemas[request]["properties"]["external_id"]["pattern"] = json!("^[!-~]([ -~]*[!-~])?$");
     }
@@ -118,14 +119,14 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
         !["cidr", "numeric", "wildcard", "anything-but"].iter().any(|name| test["required"][0] == *name)
     });
     // Batches and chat formats exclude each other, also across requests. So each run leaves one of the two out.
-    let fuzz = async |config: &str, without: &str, more: &[&str]| {
+    let fuzz = async |api: &str, config: &str, without: &str, more: &[&str]| {
         let mut document = document.clone();
         for request in ["NewEndpoint", "EndpointChange"] {
             document["components"]["schemas"][request]["properties"].as_object_mut().unwrap().remove(without).unwrap();
         }
         fs::write(directory.path().join("openapi.json"), document.to_string()).unwrap();
         fs::write(directory.path().join("schemathesis.toml"), format!("{config}{FUZZER_EXCEPTIONS}")).unwrap();
-        let common = ["run", "openapi.json", "--url", &api, "-H", &header, "--checks", "all"];
+        let common = ["run", "openapi.json", "--url", api, "-H", &header, "--checks", "all"];
         let examples = env::var("RECADERO_FUZZ_EXAMPLES").unwrap_or_else(|_| "20".to_owned());
         let bounds = ["--max-examples", &examples, "--seed", "7", "--no-color", "--warnings", "off"];
         // Random patterns for conditions rarely fit their schema.
@@ -134,14 +135,16 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
     };
     // First all operations with random ids. Then those of an existing endpoint, except operations that delete it or
     // change its plan.
-    fuzz("", "batch", &[]).await;
+    fuzz(&api, "", "batch", &[]).await;
     let known = format!(
         "[parameters]\n\"path.workspace\" = \"fuzz\"\n\"path.endpoint\" = \"{}\"\n\"path.event\" = \"fuzzed\"\n",
         endpoint.id
     );
     let more = ["--exclude-operation-id-regex", "^(set|delete)_", "--phases", "coverage,fuzzing"];
-    fuzz(&known, "format", &more).await;
-    let log = service.process.log();
+    // Together, the two runs send more invalid tokens than one process takes from an address in a minute.
+    let second = service.start_another(&variables).await;
+    fuzz(&second.http(), &known, "format", &more).await;
+    let log = service.process.log() + &second.log();
     assert!(!log.contains("panicked"), "{log}");
     for secret in [ADMIN_TOKEN, "rwt_", "whsec_"] {
         assert!(!log.contains(secret), "the log contains {secret}");
