@@ -102,7 +102,6 @@ roles:
 # lists. See docs/reference/configuration.md.
 config:
   # `general` changes the defaults for a platform with its own event types and no plans. Values that you set win.
-  # After an upgrade from a chart without presets, the preset overrides each reused value that equals that chart's default.
   # @schema {enum: ["", general]}
   preset: ""
   # What to run without, at your own risk: archive, encryption, mail or memory-limit. Otherwise the pods refuse to start
@@ -617,7 +616,7 @@ prometheusRule:
   # URL to put in front of `docs/runbook.md#…` in the runbook links of alerts and dashboards. Defaults to the documents on
   # docs.rs.
   runbookBase: ""
-  # Names of alerts to leave out. A name of the first release stands for its successor, here and in `overrides`.
+  # Names of alerts to leave out.
   # @schema {items: {$ref: "#/definitions/alert"}}
   without: []
   # Changes to alerts, by name: {RecaderoStoreFull: {for: 10m, labels: {severity: warning}}}
@@ -880,3 +879,6 @@ trial:
   rabbitmqImage: rabbitmq:3.13-management
   # Redis image.
   redisImage: redis:7.4
+
+# Do not set this. It lets the chart refuse `helm upgrade --reuse-values` from a version with other defaults.
+defaultsVersion: 1

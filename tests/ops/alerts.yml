@@ -133,32 +133,21 @@ cases:
       'recadero_role_processes{S,instance="a",role="notifier",state="working"}': 2x20 0x60
     at: 28m
     fires: [RecaderoNoDeliverer, RecaderoNoApi, RecaderoNoNotifier]
-  - name: the only deliverer restarts, and the notifiers are of an earlier release
+  - name: the only deliverer restarts
     set:
       'recadero_role_processes{S,instance="a",role="deliverer",state="working"}': 1x20 0x3 1x60
-      'recadero_role_processes{S,instance="a",role="notifier",state="working"}': 0x120
-      'recadero_role_processes{S,instance="a",role="notifier",state="unknown"}': 1x120
     at: 24m
     fires: []
   - name: the routers work, but are not scraped
     without: [recadero_intake_]
     at: 10m
     fires: []
-  - name: no process of an earlier release has the role router
-    without: [recadero_intake_, recadero_role_]
-    at: 10m
-    fires: [RecaderoNoRouter]
   - name: the store has lost its data
     set:
       'recadero_store_data_lost{S,instance="a"}': 0x20 1x60
       'recadero_intake_stopped{S,instance="a",reason="store_lost"}': 0x20 1x60
     at: 24m
     fires: [RecaderoStoreLost]
-  - name: routers of an earlier release have never reached the broker
-    without: [recadero_intake_, recadero_role_]
-    set: {'recadero_broker_connected{S,instance="a"}': 0x120}
-    at: 10m
-    fires: [RecaderoBrokerUnreachable]
 
   - name: one process of three cannot reach the store
     set: {'recadero_store_connected{S,instance="b"}': 1x20 0x60}

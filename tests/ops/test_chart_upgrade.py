@@ -1,4 +1,4 @@
-"""Upgrades of the chart: the values of earlier releases, and the Job for the migration."""
+"""Upgrades of the chart: reused values, and the Jobs that check the options and migrate the data."""
 
 import re
 import shutil
@@ -10,7 +10,7 @@ import helm_python as helm
 import yaml
 
 from chart import GOOD, Loader, chart, environment, kind, one, pods, values_of
-from project import CHART, TOP, alerts, load, read
+from project import CHART, TOP, load, read
 
 MINIMAL = values_of("good-minimal")
 
@@ -24,94 +24,33 @@ def upgrade(values, of=chart, check="never"):
     return [item for text in texts for item in yaml.load_all(text, Loader) if item], notes
 
 
-def merged(defaults, values):
-    nested = {key: merged(defaults[key], values[key]) for key in values if isinstance(defaults.get(key), dict)}
-    return defaults | values | nested
-
-
-class ReusedValues(unittest.TestCase):
-    """`helm upgrade --reuse-values` renders the chart with the values.yaml of the installed one."""
-
-    def with_defaults(self, defaults):
+class Values(unittest.TestCase):
+    def test_the_defaults_of_another_version_are_refused_with_the_flag_to_use(self):
+        # `helm upgrade --reuse-values` renders the chart with the values.yaml of the installed one.
         directory = Path(self.enterContext(tempfile.TemporaryDirectory())) / "recadero"
         shutil.copytree(TOP / CHART, directory)
+        defaults = load(f"{CHART}/values.yaml")
+        del defaults["defaultsVersion"]
         (directory / "values.yaml").write_text(yaml.safe_dump(defaults))
-        return helm.Chart.load(str(directory))
-
-    def test_values_that_a_release_lacks_get_their_defaults(self):
-        releases = list(TOP.glob("tests/releases/*/surface-values.json"))
-        self.assertGreaterEqual(len(releases), 2)
-        parts = ("serviceMonitor", "prometheusRule", "dashboards", "topology")
-        everything = {part: {"enabled": True} for part in parts} | {"autoscaling": {"kind": "hpa"}}
-        for path in releases:
-            reused = self.with_defaults(load(path))
-            complete = self.with_defaults(merged(load(f"{CHART}/values.yaml"), load(path)))
-            for values in (
-                {},
-                everything | {"ingress": {"enabled": True, "host": "hooks.example.com"}},
-                {"layout": "roles", "autoscaling": {"kind": "keda"}},
-                {"strategy": {"type": "Recreate"}, "migration": {"enabled": True}, "revisionHistoryLimit": 0},
-            ):
-                with self.subTest(release=path.parent.name, values=values):
-                    self.assertEqual(*(upgrade(MINIMAL | values, of, check=None) for of in (reused, complete)))
-
-    def test_reused_values_are_refused_without_an_archive_and_accepted_with_one(self):
-        reused = self.with_defaults(load("tests/releases/a1eaa04/surface-values.json"))
-        secrets = MINIMAL["secrets"] | {"encryption-keys": f"a:{'A' * 43}=", "smtp-url": "smtp://mail"}
-        values = {"secrets": secrets, "config": {"mail-from": "webhooks@example.com"}}
-        with self.assertRaisesRegex(helm.HelmError, r"config.run-without={archive}"):
-            upgrade(values, reused)
-        objects, notes = upgrade(merged(values, {"config": {"archive-url": "s3://acme/history"}}), reused)
-        self.assertIn("WARNING: config.amqp-prefetch is 512", notes)
-        self.assertNotIn("RECADERO_RUN_WITHOUT", one(objects, "ConfigMap")["data"])
+        with self.assertRaisesRegex(helm.HelmError, "upgrade with --reset-then-reuse-values"):
+            upgrade(MINIMAL, helm.Chart.load(str(directory)))
 
     def test_the_preset_sets_what_nobody_has_set(self):
-        def variables(config, of=chart):
-            objects, _ = upgrade(merged(MINIMAL, {"config": config}), of, check=None)
-            data = next(item["data"] for item in kind(objects, "ConfigMap") if "RECADERO_TIMEOUT" in item["data"])
+        def variables(config):
+            objects, _ = upgrade(MINIMAL | {"config": MINIMAL["config"] | config})
+            data = one(objects, "ConfigMap")["data"]
             names = ("PRESET", "SUCCESS", "QUOTA_SCOPE", "ENTITLED_PLANS", "ON_EXHAUSTED", "UNKNOWN_EVENT_TYPES")
             return [data.get(f"RECADERO_{name}") for name in names]
 
-        self.assertEqual(variables({}), [None, "200", "workspace", "advanced,enterprise", None, None])
         preset = {"preset": "general"}
-        reused = self.with_defaults(load("tests/releases/d4e8a08/surface-values.json"))
-        for of in (chart, reused):
-            self.assertEqual(variables(preset, of), ["general", None, None, None, None, None])
+        self.assertEqual(variables({}), [None] * 6)
+        self.assertEqual(variables(preset), ["general", None, None, None, None, None])
         chosen = {"success": 200, "quota-scope": "workspace", "on-exhausted": "drop", "unknown-event-types": "reject"}
         self.assertEqual(variables(preset | chosen), ["general", "200", "workspace", None, "drop", "reject"])
 
     def test_a_value_that_was_removed_with_null_stays_removed(self):
         objects, _ = upgrade(MINIMAL | {"livenessProbe": None})
         self.assertNotIn("livenessProbe", one(objects, "Deployment")["spec"]["template"]["spec"]["containers"][0])
-
-    def test_every_template_completes_the_values(self):
-        # Helm does not promise the order in which it renders them.
-        templates = TOP / CHART / "templates"
-        for path in [*templates.rglob("*.yaml"), templates / "NOTES.txt"]:
-            self.assertTrue(path.read_text().startswith('{{- include "recadero.completeValues" . -}}'), path.name)
-
-
-class FormerAlerts(unittest.TestCase):
-    def rules(self, **settings):
-        objects, _ = upgrade(MINIMAL | {"prometheusRule": {"enabled": True, **settings}})
-        groups = one(objects, "PrometheusRule")["spec"]["groups"]
-        return {rule["alert"]: rule for group in groups for rule in group["rules"] if "alert" in rule}
-
-    def test_leaving_one_out_leaves_out_its_successor(self):
-        rules = self.rules(without=["RecaderoIntakeStalled", "RecaderoNoActiveConsumer", "RecaderoQueueMetricsMissing"])
-        left_out = {rule["alert"] for rule in alerts()} - set(rules)
-        self.assertEqual(left_out, {"RecaderoQueueStalled", "RecaderoNoRouter"})
-
-    def test_an_override_changes_the_successor_unless_that_has_its_own(self):
-        expected = self.rules()
-        expected["RecaderoQueueStalled"] |= {"for": "9m", "labels": {"severity": "info"}}
-        expected["RecaderoNoRouter"]["for"] = "7m"
-        self.assertEqual(expected, self.rules(overrides={
-            "RecaderoIntakeStalled": {"for": "8m", "labels": {"severity": "info"}},
-            "RecaderoQueueStalled": {"for": "9m"},
-            "RecaderoNoActiveConsumer": {"for": "7m"},
-            "RecaderoQueueMetricsMissing": {"for": "6m"},
-        }))
 
 
 class Check(unittest.TestCase):

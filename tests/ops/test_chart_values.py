@@ -321,6 +321,9 @@ class NetworkPolicy(unittest.TestCase):
         self.assertEqual({name: value for name, value in variables.items() if re.match("AWS_|RECADERO_ARCHIVE", name)}, {
             "RECADERO_ARCHIVE_URL": "s3://hooks/history",
             "RECADERO_ARCHIVE_RETENTION": "90d",
+            "RECADERO_ARCHIVE_BUFFER_BYTES": "256MiB",
+            "RECADERO_ARCHIVE_EVENTS": "routed",
+            "RECADERO_ARCHIVE_INTERVAL": "60s",
             "AWS_REGION": "local",
             "AWS_ENDPOINT_URL": "http://10.7.0.1:8333",
             "AWS_ACCESS_KEY_ID": {"name": "s3", "key": "id"},

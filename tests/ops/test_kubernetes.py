@@ -23,7 +23,8 @@ from project import CHART, PROGRAMS, TOP
 from servers import BINARY, Process, free_port, until
 
 NAMESPACE = "prod"
-# The charts of earlier releases do not know config.run-without, but they pass a variable on.
+PREVIOUS_RELEASE = "a1eaa04"
+# Its chart does not know config.run-without, but it passes a variable on.
 WAIVERS = {"name": "RECADERO_RUN_WITHOUT", "value": "archive,encryption,mail"}
 MINIMAL = {"secrets": values_of("good-minimal")["secrets"], "extraEnv": [WAIVERS]}
 # The values whose objects exist in the cluster, as before `helm upgrade`: a single Deployment, and one for each role.
@@ -207,15 +208,13 @@ class ApiServer(unittest.TestCase):
     def variables(self, release):
         return self.deployments(release)[f"{release}-recadero"]
 
-    def test_a_secret_that_is_removed_or_rolled_back_is_gone_also_from_the_secret_of_an_earlier_chart(self):
+    def test_a_secret_that_is_removed_or_rolled_back_is_gone(self):
         proxy = "RECADERO_EGRESS_PROXY"
         secret = MINIMAL | {"secrets": MINIMAL["secrets"] | {"egress-proxy": "http://user:password@old:3128"}}
         plain = MINIMAL | {"config": {"egress-proxy": "http://new:3128"}}
-        client, earlier = self.helm(), self.chart_of("d4e8a08")
-        client.install(earlier, "stale", secret)
+        client = self.helm()
+        client.install(self.chart_of(PREVIOUS_RELEASE), "stale", secret)
         installed = self.variables("stale")
-        self.upgrade("stale", plain, to=earlier)
-        self.assertEqual(self.variables("stale")[proxy], installed[proxy], "the earlier chart leaves the key")
         self.upgrade("stale", plain)
         upgraded = self.variables("stale")
         self.assertEqual(upgraded[proxy], "http://new:3128")
@@ -244,16 +243,17 @@ class ApiServer(unittest.TestCase):
         self.upgrade("stopped", {"stoppedRoles": []}, reuse_values=True)
         self.assertEqual(self.variables("stopped")["RECADERO_ROLES"], "router,deliverer,api,notifier")
 
-    def test_an_upgrade_gets_the_new_durability_unless_it_reuses_the_old_defaults_and_is_warned(self):
+    def test_an_upgrade_gets_the_new_defaults_and_cannot_reuse_the_previous_ones(self):
         client = self.helm()
-        client.install(self.chart_of("b1b2d17"), "durable", MINIMAL)
-        self.upgrade("durable", reuse_values=True)
-        self.assertEqual(self.variables("durable")["RECADERO_DURABILITY"], "memory")
-        self.assertIn("WARNING: config.durability is memory", str(client.status("durable")))
+        client.install(self.chart_of(PREVIOUS_RELEASE), "reused", MINIMAL)
+        installed = self.variables("reused")
+        with self.assertRaisesRegex(helm.HelmError, "upgrade with --reset-then-reuse-values"):
+            self.upgrade("reused", {"config": {"run-without": "archive"}}, reuse_values=True)
+        self.assertEqual(self.variables("reused"), installed)
         # This is what --reset-then-reuse-values does, which the library lacks.
-        self.upgrade("durable", client.get_values("durable"), reset_values=True)
-        self.assertEqual(self.variables("durable")["RECADERO_DURABILITY"], "auto")
-        self.assertNotIn("WARNING", str(client.status("durable")))
+        self.upgrade("reused", client.get_values("reused"), reset_values=True)
+        self.assertEqual(self.variables("reused")["RECADERO_ID_CONFLICTS"], "reject")
+        self.assertNotIn("RECADERO_AMQP_PREFETCH", self.variables("reused"))
 
     def admin_token(self, release):
         secret = self.request("GET", f"/api/v1/namespaces/{NAMESPACE}/secrets/{release}-recadero")[1]
@@ -268,26 +268,6 @@ class ApiServer(unittest.TestCase):
         self.assertNotEqual(token, self.admin_token("two"))
         self.upgrade("one", trial | {"ingress": {"enabled": True, "host": "hooks.example.com"}})
         self.assertEqual(self.admin_token("one"), token)
-
-    def test_a_trial_with_the_second_releases_token_cannot_be_made_public(self):
-        trial, client = {"trial": {"enabled": True}}, self.helm()
-        client.install(chart, "known", trial | {"secrets": {"admin-tokens": "trial-token-that-everyone-knows-0000"}})
-        with self.assertRaisesRegex(helm.HelmError, "this trial has a public admin token: set secrets.admin-tokens"):
-            client.upgrade(chart, "known", trial | {"ingress": {"enabled": True, "host": "hooks.example.com"}})
-
-    def test_helm_reuses_the_values_of_every_release(self):
-        releases, client = list(TOP.glob("tests/releases/*/surface-values.json")), self.helm()
-        self.assertGreaterEqual(len(releases), 2)
-        for path in releases:
-            # Of the installed chart, only its values matter.
-            old = Path(self.enterContext(tempfile.TemporaryDirectory()))
-            (old / "Chart.yaml").write_text("{apiVersion: v2, name: recadero, version: 0.1.0}")
-            (old / "values.yaml").write_bytes(path.read_bytes())
-            release = f"from-{path.parent.name}"
-            client.install(str(old), release, {"trial": {"enabled": True}, "replicas": 3})
-            self.upgrade(release, reuse_values=True)
-            spec = self.request("GET", f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{release}-recadero")[1]["spec"]
-            self.assertEqual((spec["replicas"], spec["template"]["spec"]["securityContext"]["runAsUser"]), (3, 10001))
 
 
 if __name__ == "__main__":

@@ -81,8 +81,7 @@ class Options(unittest.TestCase):
 
     def test_the_schema_lists_all_alerts(self):
         schema = load(f"{CHART}/values.schema.json")
-        former = list(load(f"{CHART}/files/former-alerts.yml"))
-        self.assertEqual(schema["definitions"]["alert"]["enum"], [rule["alert"] for rule in alerts()] + former)
+        self.assertEqual(schema["definitions"]["alert"]["enum"], [rule["alert"] for rule in alerts()])
 
     def test_every_variable_in_the_documents_is_an_option(self):
         known = {variable for variable, _ in options().values()}

@@ -35,16 +35,10 @@ groups:
             roles, another alert says so.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoprocessnotscraped
       - record: recadero:role_performers:max
-        # Every process reports all that are registered in Redis. Those of an earlier release have the state `unknown`.
-        expr: max by (namespace, job, role) (recadero_role_processes{job="recadero",state=~"working|unknown"})
+        # Every process reports all that are registered in Redis.
+        expr: max by (namespace, job, role) (recadero_role_processes{job="recadero",state="working"})
       - alert: RecaderoNoRouter
-        # The second part is for processes of an earlier release: only their routers report the length of the queues.
-        expr: |
-          max by (namespace, job) (recadero:role_performers:max{job="recadero",role="router"}) == 0
-          or
-          max by (namespace, job) (recadero_broker_connected{job="recadero"}) == 1
-          unless on (namespace, job)
-          (recadero_intake_queue_messages{job="recadero"} or recadero_role_processes{job="recadero",role="router",state="working"} > 0)
+        expr: recadero:role_performers:max{job="recadero",role="router"} == 0
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -27,26 +27,9 @@
 {{/* The content of the ConfigMap as JSON. */}}
 {{- define "recadero.config" -}}
 {{- $data := dict -}}
-{{- /* Reused values of the second release lack these options. With their defaults left out, the result is the same. */ -}}
-{{- $laterDefaults := dict "on-exhausted" "drop" "unknown-event-types" "reject" "endpoint-success" "true" "id-conflicts" "reject"
-  "archive-retention" "30d" "archive-interval" "60s" "archive-buffer-bytes" "256MiB" "egress-controls" "true"
-  "archive-events" "routed" -}}
-{{- $ruleDefaults := dict "success" "200" "quota-scope" "workspace" "entitled-plans" "advanced,enterprise" -}}
-{{- $hasPreset := .Values.config.preset -}}
-{{- range .Values.extraEnv }}{{ if eq .name "RECADERO_PRESET" }}{{ $hasPreset = true }}{{ end }}{{ end -}}
-{{- $omitted := $laterDefaults -}}
-{{- if not $hasPreset -}}
-{{- range $option, $text := $ruleDefaults }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
-{{- else if hasKey .Values.config "console-wording" -}}
-{{- /* A default that somebody has written out wins over the preset. */ -}}
-{{- $omitted = omit $laterDefaults "on-exhausted" "unknown-event-types" -}}
-{{- else -}}
-{{- /* These are the reused values of a chart without presets, which has written the defaults out itself. */ -}}
-{{- $omitted = merge dict $laterDefaults $ruleDefaults -}}
-{{- end -}}
 {{- range $option, $value := .Values.config -}}
 {{- $text := include "recadero.value" $value -}}
-{{- if and $text (ne $text (get $omitted $option)) }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
+{{- if $text }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
 {{- end -}}
 {{- with include "recadero.runWithout" . }}{{ $_ := set $data "RECADERO_RUN_WITHOUT" . }}{{ end -}}
 {{- /* A trial's Redis has no disk. */ -}}

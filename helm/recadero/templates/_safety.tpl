@@ -1,6 +1,6 @@
 {{/* What `serve` needs to keep data safe, as far as the values can prove that it is missing. Only the pods can see Redis. */}}
 
-{{/* RECADERO_RUN_WITHOUT. Reused values lack the option. A trial has none of the three, and loses its data anyway. */}}
+{{/* RECADERO_RUN_WITHOUT. A trial has none of the three, and loses its data anyway. */}}
 {{- define "recadero.runWithout" -}}
 {{- $names := include "recadero.value" (get .Values.config "run-without") | nospace | splitList "," -}}
 {{- if .Values.trial.enabled }}{{ $names = concat $names (list "archive" "encryption" "mail") }}{{ end -}}

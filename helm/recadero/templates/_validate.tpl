@@ -1,7 +1,12 @@
 {{/* Checks that the schema cannot express: combinations of values. */}}
 {{- define "recadero.validate" -}}
 {{- $v := .Values -}}
-{{- $isPublic := or $v.ingress.enabled $v.httpRoute.enabled (ne $v.service.type "ClusterIP") -}}
+
+{{- /* `helm upgrade --reuse-values` replaces values.yaml with that of the installed chart. Raise the number here and there
+       when a release adds a value or changes a default. */ -}}
+{{- if ne (int $v.defaultsVersion) 1 -}}
+{{- fail "the values have the defaults of another version of the chart, which can be unsafe: upgrade with --reset-then-reuse-values instead of --reuse-values, and do not set defaultsVersion" -}}
+{{- end -}}
 
 {{- /* Secrets */ -}}
 {{- if and $v.existingSecret (or $v.trial.enabled (compact (values $v.secrets))) -}}
@@ -32,10 +37,6 @@
 {{- if $v.trial.enabled -}}
 {{- if or (index $v.secrets "amqp-url") (index $v.secrets "redis-url") -}}
 {{- fail "trial.enabled installs its own RabbitMQ and Redis: remove secrets.amqp-url and secrets.redis-url, or set trial.enabled=false" -}}
-{{- end -}}
-{{- /* The second release gave every trial this token, and an upgrade keeps it. */ -}}
-{{- if and $isPublic (not (index $v.secrets "admin-tokens")) (eq (include "recadero.trialToken" .) "trial-token-that-everyone-knows-0000") -}}
-{{- fail "this trial has a public admin token: set secrets.admin-tokens to make the API available outside of the cluster (create one with: openssl rand -hex 32)" -}}
 {{- end -}}
 {{- end -}}
 

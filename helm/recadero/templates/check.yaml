@@ -1,5 +1,4 @@
-{{- include "recadero.completeValues" . -}}
-{{- $when := (.Values.configCheck | default dict).when | default "upgrade" }}
+{{- $when := .Values.configCheck.when }}
 {{- if or (eq $when "always") (and (eq $when "upgrade") .Release.IsUpgrade) }}
 {{- /* Before an upgrade, the release's ConfigMaps and Secret have the previous values. The Jobs get copies with the new ones. */}}
 {{- $copies := print (include "recadero.fullname" .) "-check" }}

@@ -1,3 +1,2 @@
-{{- include "recadero.completeValues" . -}}
 {{- include "recadero.validate" . -}}
 {{- include "recadero.configMaps" (dict "root" . "name" (include "recadero.fullname" .)) }}

@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- $grace := include "recadero.seconds" (index .Values.config "shutdown-grace") | int }}
 {{- $checksums := dict
   "checksum/config" (include "recadero.config" . | sha256sum)

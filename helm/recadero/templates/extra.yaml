@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (kindIs "string" . | ternary . (toYaml .)) $ }}

@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- with .Values.httpRoute }}
 {{- if .enabled }}
 apiVersion: gateway.networking.k8s.io/v1

@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- with .Values.ingress }}
 {{- if .enabled }}
 {{- $hosts := include "recadero.ingressHosts" $ | fromJsonArray }}

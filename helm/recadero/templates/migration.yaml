@@ -1,5 +1,4 @@
-{{- include "recadero.completeValues" . -}}
-{{- $migration := .Values.migration | default dict }}
+{{- $migration := .Values.migration }}
 {{- if $migration.enabled }}
 {{- /* The Job has the settings of one Deployment, because a role can have its own secrets and volumes. */}}
 {{- $workloads := include "recadero.workloads" . | fromJson }}

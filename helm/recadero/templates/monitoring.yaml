@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- /* The files contain the selector of Docker Compose, the default age limit and the published runbook. */}}
 {{- $runbook := "https://docs.rs/crate/recadero/latest/source/" }}
 {{- $runbookBase := .Values.prometheusRule.runbookBase | default $runbook }}
@@ -8,13 +7,7 @@
 {{- $text := .Files.Get "files/alerts.yml" | replace `job="recadero"` $selector | replace "* 259200" (print "* " $ageLimit) }}
 {{- $rules := $text | replace $runbook $runbookBase | fromYaml }}
 {{- $without := .Values.prometheusRule.without | default list }}
-{{- $overrides := deepCopy (.Values.prometheusRule.overrides | default dict) }}
-{{- range $former, $alert := .Files.Get "files/former-alerts.yml" | fromYaml }}
-{{- if and $alert (has $former $without) }}{{ $without = append $without $alert }}{{ end }}
-{{- if and $alert (hasKey $overrides $former) }}
-{{- $_ := set $overrides $alert (mergeOverwrite (get $overrides $former) (get $overrides $alert | default dict)) }}
-{{- end }}
-{{- end }}
+{{- $overrides := .Values.prometheusRule.overrides | default dict }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- if .Values.networkPolicy.enabled }}
 {{- $forbidden := .Files.Get "files/forbidden-nets.yml" | fromYaml }}
 {{- $ports := list }}

@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- if .Values.podDisruptionBudget.enabled }}
 {{- range $component, $of := include "recadero.running" . | fromJson }}
 ---

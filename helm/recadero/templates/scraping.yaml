@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- define "recadero.scrapeSettings" -}}
 port: ops
 path: /metrics

@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- if include "recadero.hasApi" . }}
 apiVersion: v1
 kind: Service

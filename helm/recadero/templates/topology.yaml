@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- if .Values.topology.enabled }}
 {{- $name := printf "%s-topology" (include "recadero.fullname" .) }}
 {{- $context := dict "root" . "values" .Values "component" "topology" }}

@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- if .Values.trial.enabled }}
 # NOT FOR PRODUCTION: one pod each, no data on disk, and a public password.
 {{- $name := include "recadero.fullname" . }}

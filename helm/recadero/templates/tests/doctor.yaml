@@ -1,4 +1,3 @@
-{{- include "recadero.completeValues" . -}}
 {{- /* Runs with the options, settings and NetworkPolicy of the service's pods. */}}
 {{- /* `helm uninstall` deletes no hooks. Helm 3 deletes this pod before `--logs` can read it, so a policy prints the log. */}}
 {{- $context := dict "root" . "values" .Values "component" "test" }}
