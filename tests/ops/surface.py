@@ -1,11 +1,11 @@
-"""Lists the names that programs can use in a release: its surface. test_surface.py compares those of all releases.
+"""Lists the names that the manual, the references and the chart show to programs: the surface.
 
-To record a release, run this with its binary and its source tree, and commit the two files:
+tests/releases/surface.txt has that of the previous release, and test_surface.py compares it with today's. After a
+release, record it with the release's binary and source tree, and empty the exceptions in test_surface.py:
 
-    RECADERO_BINARY=BINARY "$(sh tests/python.sh)" tests/ops/surface.py TREE tests/releases/COMMIT
+    RECADERO_BINARY=BINARY "$(sh tests/python.sh)" tests/ops/surface.py TREE >tests/releases/surface.txt
 
-Each line of surface.txt is a subject, a colon, and what the subject has.
-surface-values.json has the defaults of the chart.
+Each line is a subject, a colon, and what the subject has.
 """
 
 import json
@@ -22,6 +22,11 @@ from servers import BINARY, Site, get, until
 
 # Keys of an AsyncAPI document whose values are for people.
 PROSE = {"description", "summary", "title", "examples", "bindingVersion"}
+# The fields of log lines that the manual or a dashboard shows.
+SHOWN_LOG_FIELDS = {
+    "channel", "count", "detail", "endpoint", "event_id", "reason", "status", "step_ms", "trace_id", "witnesses",
+    "workspace",
+}
 # It looks ahead, because the next call can come before the next semicolon.
 LOG_CALL = re.compile(r'\b(?:trace|debug|info|warn|error)!\((?=((?:[^";]|"(?:[^"\\]|\\.)*")*))', re.S)
 
@@ -180,7 +185,7 @@ def metrics(tree):
     for name, labels in re.findall(r"^(\w+?)(?:_bucket|_sum|_count)?\{(.*)\} ", text, re.M):
         for label, value in re.findall(r'(\w+)="([^"]*)"', labels):
             yield f"metric {name}", label
-            if label != "version":
+            if label not in ("version", "le"):
                 yield f"metric {name} {label}", value or '""'
 
 
@@ -194,7 +199,8 @@ def log_fields(tree):
             while (flat := re.sub(r"\([^()]*\)", "", call)) != call:
                 call = flat
             for field in re.findall(r"(?:^|,)\s*[%?]?(\w+)\s*(?=[,=])", call.partition(")")[0]):
-                yield "log fields", field
+                if field in SHOWN_LOG_FIELDS:
+                    yield "log fields", field
 
 
 def chart_values(tree):
@@ -229,19 +235,15 @@ def to_text(facts):
 
 
 def from_text(text):
-    """Parses what `to_text` writes. Lines that begin with # are comments."""
-    lines = [line.split(": ") for line in text.splitlines() if line and not line.startswith("#")]
+    """Parses what `to_text` writes."""
+    lines = [line.split(": ") for line in text.splitlines()]
     return {(subject, item) for subject, items in lines for item in items.split()}
 
 
 def main():
-    if len(sys.argv) != 3:
+    if len(sys.argv) != 2:
         sys.exit(__doc__)
-    tree, directory = map(Path, sys.argv[1:])
-    directory.mkdir(parents=True, exist_ok=True)
-    (directory / "surface.txt").write_text(to_text(surface(tree)), encoding="utf-8")
-    values = ",\n".join(f"{json.dumps(key)}: {json.dumps(value)}" for key, value in chart_values(tree).items())
-    (directory / "surface-values.json").write_text(f"{{\n{values}\n}}\n", encoding="utf-8")
+    print(to_text(surface(Path(sys.argv[1]))), end="")
 
 
 if __name__ == "__main__":

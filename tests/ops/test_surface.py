@@ -1,26 +1,30 @@
-"""Nothing that a release has offered to programs may vanish. surface.py records the releases in tests/releases."""
+"""What the previous release has shown to programs still works, or has its step in the changelog. See surface.py."""
 
 import unittest
 
 from project import TOP, read
 from surface import Schemas, from_text, surface
 
-RELEASES = {
-    path.parent.name: from_text(path.read_text(encoding="utf-8")) for path in TOP.glob("tests/releases/*/surface.txt")
+PREVIOUS = from_text(read("tests/releases/surface.txt"))
+# What this release removes, in the form of a line of surface.txt, and words of its step in the changelog.
+EXCEPTIONS = {
+    "recadero bench: --store-format": "`recadero bench --store-format`",
 }
-FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH = "d1a6fd7", "b1b2d17", "d4e8a08", "4219ae2", "f388de5", "564004c"
-SEVENTH, EIGHTH = "b775acd", "a1eaa04"
 
 
 class Surface(unittest.TestCase):
     maxDiff = None
 
-    def test_nothing_has_vanished_except_what_the_second_release_took_from_the_first(self):
-        self.assertLessEqual({FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH}, set(RELEASES))
-        today, exceptions = surface(TOP), from_text(read(f"tests/releases/{FIRST}/surface-exceptions.txt"))
-        for release, offered in RELEASES.items():
-            with self.subTest(release=release):
-                self.assertEqual(sorted(offered - today), sorted(exceptions) if release == FIRST else [])
+    def test_nothing_has_vanished_but_the_exceptions(self):
+        excepted = from_text("\n".join(EXCEPTIONS))
+        self.assertEqual(sorted(PREVIOUS - surface(TOP) - excepted), [])
+
+    def test_each_exception_has_its_step_in_the_newest_entry_of_the_changelog(self):
+        entry = " ".join(read("CHANGELOG.md").split("\n## ")[1].split())
+        for names, step in EXCEPTIONS.items():
+            with self.subTest(names=names):
+                self.assertLessEqual(from_text(names), PREVIOUS)
+                self.assertIn(step, entry)
 
     def test_a_stricter_request_and_a_looser_response_are_noticed(self):
         def lost(old, new, is_input):
