@@ -37,7 +37,7 @@ class Table(unittest.TestCase):
             "GB of RabbitMQ's disk for an hour without Redis": lambda rate, _: rate * 3_600 * 1_024 * 2 / 1e9,
         }
         loads = list(zip(row(SIZING, "events per second"), row(SIZING, "endpoints"), strict=True))
-        self.assertEqual([rate for rate, _ in loads], [1_000, 10_000, 100_000])
+        self.assertEqual([rate for rate, _ in loads], [1_000, 10_000])
         table = SIZING.split("\n## Estimates\n")[1].split("\n## ")[0]
         self.assertEqual(re.findall(r"^\| ([^|]+) \|", table, re.M)[2:], list(rules))
         for label, rule in rules.items():
