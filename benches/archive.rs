@@ -12,6 +12,8 @@
 
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stdout)]
 
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 #[path = "../tests/it/rig/storage.rs"]
 mod storage;
 
@@ -23,23 +25,23 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use object_store::local::LocalFileSystem;
-use recadero::archive::{Archive, Exported, Parts, Selection};
-use recadero::clock::{Clock, TimeSource};
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::append::{Append, Appender, ReservedPermits};
-use recadero::store::archive::{Archive as _, AttemptQuery};
-use recadero::store::event_log::EventQuery;
-use recadero::store::lease::{Claim, ClaimRequest, Commit, Token};
-use recadero::store::memory::MemoryStore;
-use recadero::store::records::{AttemptRow, Config, Workspace};
-use recadero::store::{AdminStore, LeaseStore, QueryStore};
+use recadero_archive::{Archive, Exported, Parts, Selection};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::events::event::Event;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::{Clock, TimeSource};
 use recadero_core::routing::route::RoutingTable;
 use recadero_core::settings::policy::{ArchivePolicy, Limits, Policy};
+use recadero_core::store::append::{Append, ReservedPermits};
+use recadero_core::store::archive::{Archive as _, AttemptQuery};
+use recadero_core::store::event_log::EventQuery;
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, Token};
+use recadero_core::store::records::{AttemptRow, Config, Workspace};
+use recadero_core::store::{AdminStore, LeaseStore, QueryStore};
+use recadero_memory::store::MemoryStore;
 
 const PAGE: usize = 50;
 const CONTACTS: u64 = 1_009;
@@ -122,6 +124,8 @@ impl Installation {
     fn archive(&self, folder: &Path, latency: Duration) -> (Archive, Arc<Distance>) {
         let distance = Arc::new(Distance { latency, requests: AtomicU64::new(0) });
         let archive = Archive::new(Parts {
+            event_types: EventTypes::new([]),
+            plans: Policy::default().plans,
             storage: storage::gated(Arc::new(LocalFileSystem::new_with_prefix(folder).unwrap()), distance.clone()),
             store: Arc::new(self.store.clone()),
             partitions: 1,
@@ -187,7 +191,7 @@ async fn fill(folder: &Path, shape: Shape, events: u64) -> u64 {
         if number + (PAGE as u64) < events {
             append.lanes = vec![append.lanes.swap_remove(number as usize % shape.endpoints)];
         }
-        store.append(std::slice::from_ref(&append), ReservedPermits::NONE).await.unwrap();
+        store.append_plainly(std::slice::from_ref(&append), ReservedPermits::NONE).await.unwrap();
         for lane in append.lanes {
             deliver(store, lane, now_ms).await;
         }
@@ -197,7 +201,7 @@ async fn fill(folder: &Path, shape: Shape, events: u64) -> u64 {
 }
 
 async fn deliver(store: &MemoryStore, lane: LaneId, now_ms: u64) {
-    let claimed = store.claim(&[ClaimRequest::new(lane, Token(now_ms), None)]).await.unwrap();
+    let claimed = store.claim_uncached(&[ClaimRequest::new(lane, Token(now_ms), None)]).await.unwrap();
     let Claim::Leased(lease) = &claimed[0] else { panic!("{claimed:?}") };
     let row = AttemptRow {
         event_id: lease.event.id.clone(),
@@ -286,7 +290,7 @@ async fn measure_event_log(installation: &Installation, folder: &Path, events: u
     following.cursor = list(&archive, &following).await.next;
     let routing = installation.set_up(LARGE).await.remove(0);
     let append = Append::new(&event(LARGE, &EventTypes::new([]), events), &routing, &Policy::default().plans);
-    installation.store.append(&[append], ReservedPermits::NONE).await.unwrap();
+    installation.store.append_plainly(&[append], ReservedPermits::NONE).await.unwrap();
     time(installation, folder, "the first page, with an event in the journal", async |archive, _| {
         assert_eq!(list(archive, &first_page).await.events[0].event.id, event_id(events));
     })

@@ -6,6 +6,8 @@
 
 #![allow(clippy::disallowed_methods, clippy::unwrap_used, dead_code)]
 
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 #[path = "../tests/it/rig/redis_only.rs"]
 mod rig;
 #[path = "../tests/api/service.rs"]
@@ -18,14 +20,14 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use recadero::store::Store;
-use recadero::store::append::{Append, Part, ReservedPermits};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
-use recadero::store::records::{AttemptRow, Config, PutResult, Workspace};
 use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::credentials::signing::{Secrets, SignedBy};
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::store::Store;
+use recadero_core::store::append::{Append, Part, ReservedPermits};
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
+use recadero_core::store::records::{AttemptRow, Config, PutResult, Workspace};
 use service::{Service, StoreKind, TOKEN};
 
 const ENDPOINTS: usize = 100_000;
@@ -172,16 +174,18 @@ fn after_24(number: usize) -> String {
 /// Disables an endpoint of a workspace, and adds failed attempts to lanes of another.
 async fn add_failures(store: Arc<dyn Store>, number: usize) {
     let workspace = workspace(number);
-    assert!(store.disable(&workspace, &endpoint(number, DISABLED)).await.unwrap());
+    assert!(store.disable(&workspace, &endpoint(number, DISABLED)).await.unwrap().is_some());
     let lane =
         |index| LaneId { workspace: workspace.clone(), endpoint: endpoint(number, WITH_LANES), generation: 1, index };
     let routing_version = store.routing(&workspace).await.unwrap().version;
     let event = |index: u16| event(format!("{number}-{index}"), &workspace, routing_version, &lane(index));
     let events: Vec<_> = (0..LANES_MAX).map(event).collect();
-    store.open_appender().await.unwrap().append(&events, ReservedPermits::NONE).await.unwrap();
+    store.open_appender().await.unwrap().append_plainly(&events, ReservedPermits::NONE).await.unwrap();
     for index in 0..RETRIED {
         let claim = ClaimRequest::new(lane(index), Token(1), None);
-        let Some(Claim::Leased(lease)) = store.claim(&[claim]).await.unwrap().pop() else { panic!("no lease") };
+        let Some(Claim::Leased(lease)) = store.claim_uncached(&[claim]).await.unwrap().pop() else {
+            panic!("no lease")
+        };
         let failed = Commit {
             outcome: Outcome::Failed(FailureReason::Status),
             next: AfterFailure::RetryAfter(Duration::from_secs(90)),
@@ -242,9 +246,11 @@ async fn fill_log(store: Arc<dyn Store>, number: usize, index: usize) {
     let routing_version = store.routing(&workspace).await.unwrap().version;
     let event = |id: usize| event(id.to_string(), &workspace, routing_version, &lane);
     let events: Vec<_> = (0..LOG_ROWS).map(event).collect();
-    store.open_appender().await.unwrap().append(&events, ReservedPermits::NONE).await.unwrap();
+    store.open_appender().await.unwrap().append_plainly(&events, ReservedPermits::NONE).await.unwrap();
     let claim = ClaimRequest::new(lane.clone(), Token(1), None);
-    let Some(Claim::Leased(mut lease)) = store.claim(&[claim]).await.unwrap().pop() else { panic!("no lease") };
+    let Some(Claim::Leased(mut lease)) = store.claim_uncached(&[claim]).await.unwrap().pop() else {
+        panic!("no lease")
+    };
     loop {
         let commit = delivered(&lease);
         match store.commit(&[commit]).await.unwrap().remove(0).next_step {

@@ -27,16 +27,16 @@
 use std::time::Duration;
 
 use divan::{Bencher, black_box};
-use recadero::message::{Message, Properties, Tag};
-use recadero::webhook::custom_headers::CustomHeaders;
-use recadero::webhook::headers::{HeaderInput, build};
-use recadero::webhook::sign::{KeyPair, Secret, private_key};
 use recadero_core::events::event::{Header, PublishedMessage, decode};
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::events::message::{Message, Properties, Tag};
 use recadero_core::events::sources::{Mapping, Origin, Origins, Source};
 use recadero_core::ids::{EndpointId, EventId, EventType};
 use recadero_core::json::Pointer;
 use recadero_core::routing::conditions::{Content, Pattern};
+use recadero_core::webhook::custom_headers::CustomHeaders;
+use recadero_core::webhook::headers::{HeaderInput, build};
+use recadero_core::webhook::sign::{KeyPair, Secret, private_key};
 
 const BODY_BYTES: usize = 1_024;
 const MAX_EVENT_BYTES: usize = 1 << 20;

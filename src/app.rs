@@ -6,23 +6,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_archive::{Archive, Owner};
-use recadero_core::broker::Broker;
-use recadero_core::clock::Clock;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{LaneId, Partition};
+use recadero_core::messaging::broker::Broker;
+use recadero_core::messaging::publisher::Publisher;
 use recadero_core::observe::telemetry::{IntakeStop, Telemetry, TelemetryEvent};
-use recadero_core::publisher::Publisher;
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::Channel;
+use recadero_core::security::sha256;
 use recadero_core::settings::policy::Policy;
-use recadero_core::sha256;
 use recadero_core::store::Store;
-use recadero_core::webhook::Sender;
+use recadero_core::store::append::ReadyNotifier as _;
 use recadero_delivery::Deliverer;
 use recadero_delivery::announce::Announcer;
+use recadero_delivery::egress::Egress;
 use recadero_delivery::members::Members;
 use recadero_intake::intake_health::IntakeHealth;
-use recadero_intake::router::Router;
-use recadero_intake::{queue_monitor, router};
+use recadero_intake::queue_monitor;
+use recadero_intake::router::{self, Router};
 use recadero_notify::outcome::OutcomeChannel;
 use recadero_notify::share::{Share, may_follow_deliverers};
 use recadero_notify::{NotificationChannel, NotificationChannels};
@@ -54,7 +55,7 @@ pub struct Components {
     /// Sends notices to URLs of workspaces.
     pub notice_urls: Vec<(Channel, Arc<dyn NotificationChannel>)>,
     /// Sends requests to endpoints.
-    pub sender: Arc<dyn Sender>,
+    pub egress: Egress,
     /// The source of time.
     pub clock: Clock,
     /// Receives telemetry events.
@@ -98,19 +99,8 @@ pub struct Options {
 /// background tasks stop after them.
 ///
 /// While the store has lost its data, there are no routers and no deliverer. New ones start afterwards, so nothing that the
-/// previous ones had cached is applied to other data.
-pub async fn run(options: Options, components: Components, stop: CancellationToken) {
-    run_with_archive(options, components, None, stop).await;
-}
-
-/// Like [`run`], and fills an archive. Its store must be that of the components.
-#[doc(hidden)]
-pub async fn run_with_archive(
-    mut options: Options,
-    components: Components,
-    archive: Option<Arc<Archive>>,
-    stop: CancellationToken,
-) {
+/// previous ones had cached is applied to other data. The store of `archive` must be that of the components.
+pub async fn run(mut options: Options, components: Components, archive: Option<Arc<Archive>>, stop: CancellationToken) {
     let store = &components.store;
     loop {
         let is_lost = store.is_data_lost();
@@ -167,7 +157,8 @@ async fn run_round(
         let (broker, telemetry) = (components.broker.clone(), components.telemetry.clone());
         tasks.spawn(queue_monitor::run(broker, intake_health.clone(), telemetry, stop.clone()));
         if routes {
-            let routers = (0..queues).map(|queue| router(queue, options, components, announcer.clone())).collect();
+            let routers =
+                (0..queues).map(|queue| router(queue, options, components, &announcer, &intake_health)).collect();
             let intake = Intake { routers, health: intake_health, archive: archive.clone() };
             tasks.spawn(intake.start(components.clone(), tasks.clone(), stop.clone()));
         } else {
@@ -198,7 +189,7 @@ async fn run_round(
         let partitions = options.partitions;
         let stop = background_stop.clone();
         background.spawn(async move {
-            recadero_notify::run_with_share(partitions, &share, store, channels, telemetry, stop).await;
+            recadero_notify::run(partitions, &share, store, channels, telemetry, stop).await;
         });
     }
     if let Some(archive) = archive.filter(|_| !is_lost) {
@@ -284,24 +275,30 @@ async fn watch_broker(publisher: Arc<dyn Publisher>, telemetry: Telemetry, stop:
 fn deliverer(options: &Options, components: &Components, members: Arc<Members>) -> Deliverer {
     let components = recadero_delivery::Components {
         store: components.store.clone(),
-        sender: components.sender.clone(),
+        egress: components.egress.clone(),
         clock: components.clock.clone(),
         telemetry: components.telemetry.clone(),
     };
-    let event_types = options.event_types.clone();
     let options = recadero_delivery::Options {
         member: options.name.clone(),
         partitions: options.partitions,
         policy: options.policy.clone(),
+        event_types: options.event_types.clone(),
         inflight_max: options.inflight_max,
         slow_max: options.slow_max,
         grace: options.grace,
         seed: options.seed,
     };
-    Deliverer::with_event_types(options, components, members, event_types)
+    Deliverer::new(options, components, members)
 }
 
-fn router(queue: usize, options: &Options, components: &Components, announcer: Announcer) -> Router {
+fn router(
+    queue: usize,
+    options: &Options,
+    components: &Components,
+    announcer: &Announcer,
+    health: &Arc<IntakeHealth>,
+) -> Router {
     let [a, b, c, d, e, f, g, h, ..] = options.seed;
     let router_options = router::Options {
         queue,
@@ -313,17 +310,18 @@ fn router(queue: usize, options: &Options, components: &Components, announcer: A
         plans: options.policy.plans.clone(),
         store_wait_max: router::STORE_WAIT_MAX,
         seed: u64::from_le_bytes([a, b, c, d, e, f, g, h]).wrapping_add(queue as u64),
+        process: options.name.clone(),
+        id_conflicts: options.policy.id_conflicts,
+        keeps_unrouted: options.policy.keeps_unrouted_events(),
     };
-    Router::new(
-        components.broker.clone(),
-        components.store.clone(),
-        Arc::new(announcer),
-        components.telemetry.clone(),
-        router_options,
-    )
-    .with_share_of_queues(&options.name)
-    .with_clock(components.clock.clone())
-    .with_id_conflicts(options.policy.id_conflicts)
-    .with_ephemeral_store(components.store.clone())
-    .with_unrouted_events(options.policy.keeps_unrouted_events())
+    let components = router::Components {
+        broker: components.broker.clone(),
+        store: components.store.clone(),
+        ephemeral_store: components.store.clone(),
+        ready_notifier: Arc::new(announcer.clone()),
+        intake_health: health.clone(),
+        clock: components.clock.clone(),
+        telemetry: components.telemetry.clone(),
+    };
+    Router::new(router_options, components)
 }

@@ -11,10 +11,10 @@
 
 use recadero_core::events::event::RejectReason;
 use recadero_core::events::event_types::{Description, EventTypes, relocate_references};
+use recadero_core::events::message::{CONTACT_HEADER, SOURCE_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
 use recadero_core::ids::{EVENT_ID_PATTERN, EventType, WORKSPACE_PATTERN};
-use recadero_core::message::{CONTACT_HEADER, SOURCE_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
-use recadero_core::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
-use recadero_core::rejects::{
+use recadero_core::messaging::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
+use recadero_core::messaging::rejects::{
     DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED, REJECTED_AT_HEADER, REPAIRED_HEADER,
     USER_HEADER,
 };
@@ -298,7 +298,9 @@ fn meaning(reason: RejectReason) -> &'static str {
         RejectReason::MissingWorkspaceId => "the message names no workspace",
         RejectReason::InvalidWorkspaceId => "the workspace's id has invalid characters or an invalid length",
         RejectReason::MissingEventId => "there is neither a `message_id` nor an `event_id`",
-        RejectReason::EventIdMismatch => "these two differ; only earlier releases reject that",
+        RejectReason::EventIdMismatch => {
+            "these two differ; only messages that were rejected by an earlier release have this reason"
+        }
         RejectReason::InvalidEventId => "the event's id has invalid characters or an invalid length",
         RejectReason::EventTypeMismatch => "the body's `event_type` differs from the routing key",
         RejectReason::UnknownEventType => "this installation does not accept the type",

@@ -33,12 +33,11 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use futures_util::FutureExt as _;
-use recadero_api::document::swagger_ui;
 use recadero_sender::install_crypto;
 
 use self::doctor::InvalidConfiguration;
 pub(crate) use self::endpoints::apply_endpoints;
-use crate::config::{ConfigError, environment};
+use crate::config::ConfigError;
 use crate::{command, dev};
 
 /// Deliver a platform's events as webhooks, in order
@@ -118,24 +117,13 @@ fn command_line() -> clap::Command {
     command.help_template(template).after_help(EXAMPLES)
 }
 
-/// Like [`main`], but first cleans the variables of libraries, which can start the program again. Another program would
-/// repeat all that it did before this call, and for ever if it sets such a variable itself.
-#[doc(hidden)]
-pub fn main_of_binary() -> ExitCode {
-    // The command may not need the variable. If it does, it checks the value.
-    if let Err(error) = environment::clean() {
-        eprintln!("warning: {error}");
-    }
-    main()
-}
-
 /// Parses the command line and runs the command.
 pub fn main() -> ExitCode {
     install_crypto();
     let cli = Cli::from_arg_matches(&command_line().get_matches()).unwrap_or_else(|error| error.exit());
     exit_code(match cli.command {
         Command::Serve(options) => serve::run(options),
-        Command::Dev(options) => dev::run(options, swagger_ui::routes()),
+        Command::Dev(options) => dev::run(options),
         Command::Publish(options) => publish::run(options),
         Command::Listen(options) => listen::run(options),
         Command::Topology(options) => topology::run(options),

@@ -9,8 +9,6 @@ mod style;
 
 pub use style::{Colour, Style};
 
-pub use crate::cli::main;
-
 /// The exit status of a command that failed.
 const EXIT_FAILURE: u8 = 1;
 

@@ -32,7 +32,6 @@ pub use event_rules::{EventRuleOptions, EventRules};
 use event_types_file::EventTypesFile;
 use humantime::format_duration;
 use ipnet::IpNet;
-pub(crate) use parse::parse_duration;
 pub use raw_options::{ConfigError, RawOptions};
 use recadero_amqp::AmqpUrl;
 use recadero_amqp::topology::Topology;
@@ -41,10 +40,10 @@ use recadero_archive::Location;
 use recadero_core::events::event_types::{Description, EventTypes, UnknownEventTypes};
 use recadero_core::events::sources::Sources;
 use recadero_core::messaging::publisher::DEFAULT_EXCHANGE;
-use recadero_core::roles::Roles;
-use recadero_core::sensitive::Sensitive;
+use recadero_core::process::roles::Roles;
+use recadero_core::security::sensitive::Sensitive;
+use recadero_core::security::tls::client_name;
 use recadero_core::settings::policy::{Limits, MailServer, MenuPath, Plans, Policy, Quota};
-use recadero_core::tls::client_name;
 use recadero_core::webhook::guard::Guard;
 use recadero_notify::smtp::{Sender, SmtpRelay};
 use recadero_redis::{Access, Address, Durability, Encryption};
@@ -75,7 +74,6 @@ pub struct Settings {
     /// Redis.
     pub store: StoreSettings,
     /// Where the archive is, if there is one. Its rules are in the policy.
-    #[doc(hidden)]
     pub archive: Option<Location>,
     /// The address of the API and the console.
     pub http_addr: SocketAddr,
@@ -191,7 +189,8 @@ impl ServeOptions {
     /// Validates every value, and then their combination.
     pub fn check(&self) -> Result<Settings, ConfigError> {
         let options = self.parse()?;
-        let roles = Roles::select(|role| options.process.roles.iter().any(|name| name == role.as_str()));
+        let roles =
+            Roles::select(|role| options.process.roles.iter().any(|name| name.eq_ignore_ascii_case(role.as_str())));
         let client_name = client_name(&roles.name());
         let amqp = servers::amqp(options.rabbitmq, &client_name)?;
         let is_general = options.console.console_wording == Vocabulary::General;
@@ -271,7 +270,7 @@ impl ServeOptions {
             return Err(ConfigError::new(wrong, format!("must not be the same as --{other}")));
         }
         settings.archive.as_ref().map(archive::open_storage).transpose()?;
-        environment::check_worker_threads()?;
+        environment::check()?;
         Ok(settings)
     }
 }

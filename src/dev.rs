@@ -21,24 +21,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use axum::Router;
-use recadero_api::library::Api;
-use recadero_api::serve::{listen, serve};
-use recadero_api::{AdminTokens, WorkspaceTokens, serve};
+use recadero_api::serve::{self, listen, serve};
+use recadero_api::{AdminTokens, WorkspaceTokens};
 use recadero_archive::{Archive, Parts, Storage};
-use recadero_core::clock::Clock;
 use recadero_core::credentials::signing::Secrets;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EndpointId, EventType, WorkspaceId};
+use recadero_core::messaging::publisher::DEFAULT_EXCHANGE;
 use recadero_core::observe::telemetry::{Sink, Telemetry};
-use recadero_core::publisher::DEFAULT_EXCHANGE;
-use recadero_core::sensitive::Sensitive;
+use recadero_core::process::clock::Clock;
+use recadero_core::security::sensitive::Sensitive;
 use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents, Policy};
 use recadero_core::store::Store;
 use recadero_core::store::records::{Config, PutResult, Workspace};
-use recadero_core::webhook::Sender;
 use recadero_core::webhook::guard::Guard;
 use recadero_core::webhook::sign::Secret;
+use recadero_delivery::egress::Egress;
 use recadero_intake::router::WHOLE_LANES_MAX;
 use recadero_memory::broker::LocalBroker;
 use recadero_memory::store::MemoryStore;
@@ -46,8 +44,7 @@ use recadero_notify::mail::EmailWriter;
 use recadero_notify::urls::UrlChannel;
 use recadero_sender::resolve::SystemResolver;
 use recadero_sender::{HttpOptions, HttpSender};
-use recadero_telemetry::log;
-use recadero_telemetry::log::LogFormat;
+use recadero_telemetry::log::{self, LogFormat};
 
 use self::console::DemoState;
 use self::curl::Curl;
@@ -142,14 +139,14 @@ impl Timing {
     }
 }
 
-/// Runs the command. `explorer` serves the page `/docs`, where people can try the API.
-pub fn run(options: Options, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
+/// Runs the command.
+pub fn run(options: Options) -> anyhow::Result<()> {
     let ignored = options.serve.ignored_variables(options.empty).join(", ");
     if options.empty {
         if !ignored.is_empty() {
             eprintln!("warning: these variables have no effect without servers: {ignored}");
         }
-        return empty::run(&options, explorer);
+        return empty::run(&options);
     }
     if let Some(flag) = options.serve.given().first() {
         // Other values can be secrets.
@@ -158,7 +155,7 @@ pub fn run(options: Options, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
             format!("is missing; the plain demo does not take --{flag}; run `recadero dev --empty --{flag} {value}`");
         bail!(UsageError { option: "empty", problem });
     }
-    environment::check_worker_threads()?;
+    environment::check()?;
     let address = options.http_addr.unwrap_or(DEFAULT_ADDRESS.parse()?);
     if !address.ip().is_loopback() {
         bail!(address_error("must be a loopback address: the demo requires no token"));
@@ -167,10 +164,10 @@ pub fn run(options: Options, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
         eprintln!("warning: the demo ignores {ignored}; `recadero dev --empty` takes the options that need no server");
     }
     log::init(&log::Log { filter: "warn".to_owned(), format: LogFormat::Text })?;
-    tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(demo(&options, address, explorer))
+    tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(demo(&options, address))
 }
 
-async fn demo(options: &Options, address: SocketAddr, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
+async fn demo(options: &Options, address: SocketAddr) -> anyhow::Result<()> {
     let mut timing = Timing::new(options.fast);
     timing.policy.verify_urls = options.verify_urls;
     let stop = stop_on_signals()?;
@@ -189,7 +186,12 @@ async fn demo(options: &Options, address: SocketAddr, explorer: Router<Arc<Api>>
         allow_nets: vec!["127.0.0.0/8".parse().context("the loopback network")?],
         allow_ports: None,
     };
-    let http = HttpOptions { timeout: timing.policy.timeout, extra_roots: None, egress_proxy: None };
+    let http = HttpOptions {
+        timeout: timing.policy.timeout,
+        extra_roots: None,
+        renewal_of_roots: Default::default(),
+        egress_proxy: None,
+    };
     let sender = HttpSender::new(&http, Arc::new(guard.clone()), Arc::new(SystemResolver), clock.clone())?;
 
     let workspace = WorkspaceId::trusted(WORKSPACE);
@@ -213,10 +215,12 @@ async fn demo(options: &Options, address: SocketAddr, explorer: Router<Arc<Api>>
     };
     print_introduction(&curl, &timing);
 
-    let sender: Arc<dyn Sender> = Arc::new(sender);
-    let api = Arc::new(Api {
+    let egress = Egress::new(Arc::new(sender), store.clone(), clock.clone(), &timing.policy);
+    let archive = archive_in_memory(store.clone(), &timing.policy, EventTypes::new([]), telemetry.clone());
+    let routes = public_port::routes(recadero_api::Parts {
         store: store.clone(),
-        sender: sender.clone(),
+        archive: Some(archive.clone()),
+        sender: egress.sender.clone(),
         publisher: Arc::new(broker.clone()),
         rejected_messages: Arc::new(broker.clone()),
         exchange: DEFAULT_EXCHANGE.to_owned(),
@@ -238,16 +242,14 @@ async fn demo(options: &Options, address: SocketAddr, explorer: Router<Arc<Api>>
         clock: clock.clone(),
         telemetry: telemetry.clone(),
     });
-    let archive = archive_in_memory(&api);
-    let routes = public_port::routes_with_archive(api, explorer, Some(archive.clone()))
-        .layer(axum::middleware::from_fn(origin_guard::guard));
+    let routes = routes.layer(axum::middleware::from_fn(origin_guard::guard));
     let components = Components {
         store: store.clone(),
         broker: Arc::new(broker.clone()),
         publisher: Arc::new(broker.clone()),
         mail: Some(Arc::new(emails)),
-        notice_urls: UrlChannel::all(&writer, &sender, &clock),
-        sender,
+        notice_urls: UrlChannel::all(&writer, &egress.sender, &clock),
+        egress,
         clock,
         telemetry,
     };
@@ -255,31 +257,34 @@ async fn demo(options: &Options, address: SocketAddr, explorer: Router<Arc<Api>>
     tokio::spawn(traffic::publish_samples(broker, workspace.clone(), timing.event_interval, stop.clone()));
     let policy = timing.policy.clone();
     tokio::spawn(async move { printer.run(workspace, &policy, store, curl, Clock::system()).await });
-    app::run_with_archive(app_options(&timing), components, Some(archive), stop).await;
+    app::run(app_options(&timing), components, Some(archive), stop).await;
     Ok(())
 }
 
 fn archive_policy() -> ArchivePolicy {
-    let mut policy = ArchivePolicy::default();
     // The files are in memory, where more of them cost nothing.
-    policy.interval = Duration::from_secs(2);
-    policy.events = ArchivedEvents::All;
-    policy
+    ArchivePolicy { interval: Duration::from_secs(2), events: ArchivedEvents::All, ..ArchivePolicy::default() }
 }
 
-fn archive_in_memory(api: &Api) -> Arc<Archive> {
-    let archive = Archive::new(Parts {
+fn archive_in_memory(
+    store: Arc<dyn Store>,
+    policy: &Policy,
+    event_types: EventTypes,
+    telemetry: Telemetry,
+) -> Arc<Archive> {
+    Arc::new(Archive::new(Parts {
         storage: Storage::in_memory(),
-        store: api.store.clone(),
+        store,
         partitions: PARTITIONS,
-        policy: api.policy.archive.unwrap_or_default(),
-        limits: api.policy.limits.clone(),
+        policy: policy.archive.unwrap_or_default(),
+        limits: policy.limits.clone(),
+        event_types,
+        plans: policy.plans.clone(),
         cipher: None,
-        clock: api.clock.clone(),
-        telemetry: api.telemetry.clone(),
+        clock: Clock::system(),
+        telemetry,
         seed: rand::random(),
-    });
-    Arc::new(archive.with_routing(&api.event_types, &api.policy.plans))
+    }))
 }
 
 fn address_error(problem: impl ToString) -> UsageError {
@@ -319,7 +324,7 @@ async fn create_endpoints(
         locale: "en".to_owned(),
         ..Workspace::default()
     };
-    store.put_workspace(workspace, &record).await?;
+    store.put_workspace_if(workspace, None, &record).await?;
     let mut endpoints = Vec::new();
     for (receiver, _) in CONNECTED {
         let config = Config {

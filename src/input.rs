@@ -27,7 +27,7 @@ pub fn read_pem(path: impl AsRef<Path>, bytes_max: u64) -> Result<String, String
     if bytes.starts_with(&[0x30, 0x82]) {
         return Err("is binary (DER or PKCS#12); convert it to PEM, as `openssl x509 -inform der` does".to_owned());
     }
-    file::pem(&bytes).map_err(cannot_be_read)
+    Ok(file::pem(&bytes))
 }
 
 /// Refuses a large file before it is read. A pipe has no size.

@@ -3,22 +3,13 @@
 use std::sync::Arc;
 
 use axum::{Router, middleware};
-use recadero_api::library::Api;
 use recadero_api::serve::{admit, request_metrics};
-use recadero_api::{Service, problem};
-use recadero_archive::Archive;
+use recadero_api::{Parts, Service, problem};
 
-/// The routes of the API, its OpenAPI document and the console. `explorer` serves the page `/docs`, where people can
-/// try the API.
-pub fn routes(api: Arc<Api>, explorer: Router<Arc<Api>>) -> Router {
-    routes_with_archive(api, explorer, None)
-}
-
-/// The same routes, whose logs reach into an archive.
-#[doc(hidden)]
-pub fn routes_with_archive(api: Arc<Api>, explorer: Router<Arc<Api>>, archive: Option<Arc<Archive>>) -> Router {
-    let service = Arc::new(Service::new(&api).with_archive(archive.map(|archive| archive as _)));
-    recadero_api::routes(&service, explorer.with_state(api))
+/// The routes of the API, its OpenAPI document and the console.
+pub fn routes(parts: Parts) -> Router {
+    let service = Arc::new(Service::new(parts));
+    recadero_api::routes(&service)
         .merge(recadero_console::routes(&service))
         .fallback(problem::no_such_route)
         .method_not_allowed_fallback(problem::no_such_method)

@@ -34,7 +34,7 @@ impl Intake {
             stop.run_until_cancelled(wait_for_own_archive(archive, &components, &self.health)).await;
         }
         for router in self.routers {
-            tasks.spawn(router.with_intake_health(self.health.clone()).run(stop.clone()));
+            tasks.spawn(router.run(stop.clone()));
         }
     }
 }

@@ -9,8 +9,11 @@ use anyhow::{Context, bail};
 use recadero_amqp::{AmqpBroker, AmqpPublisher};
 use recadero_api::console::console_session::end_platform_access;
 use recadero_archive::{Archive, Error};
-use recadero_core::broker::Broker;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::events::sources::Sources;
+use recadero_core::messaging::broker::Broker;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::security::renewal::Renewal;
 use recadero_core::store::MembershipStore;
 use recadero_core::store::journal::{ArchiveLink, JournalStore, LinkState};
 use recadero_redis::{Adoption, RedisStore, survey};
@@ -81,7 +84,11 @@ async fn adopt(options: Options) -> anyhow::Result<()> {
         if !found.is_used && !options.allow_empty {
             bail!("{}; nothing was changed", report::refusal(&found));
         }
-        RedisStore::open(store_options, Telemetry::default()).await.map_err(refused)?.begin_adoption().await?;
+        RedisStore::open(store_options, Renewal::default(), Telemetry::default())
+            .await
+            .map_err(refused)?
+            .begin_adoption()
+            .await?;
         tokio::time::sleep(MARK_SEEN_WITHIN).await;
         println!("marked the data as lost; events wait in RabbitMQ until you run `recadero adopt`");
         return Ok(());
@@ -95,12 +102,19 @@ async fn adopt(options: Options) -> anyhow::Result<()> {
     let store = if options.dry_run {
         RedisStore::open_unchanged(store_options).await
     } else {
-        RedisStore::open(store_options, Telemetry::default()).await
+        RedisStore::open(store_options, Renewal::default(), Telemetry::default()).await
     };
     let store = store.map_err(refused)?;
     let mut step = ArchiveStep::Keep;
     if let (true, Some(location)) = (options.archive, &location) {
-        let archive = open_archive(location, Arc::new(store.clone()), &settings, &policy, Telemetry::default())?;
+        let archive = open_archive(
+            location,
+            Arc::new(store.clone()),
+            &settings,
+            &policy,
+            &EventTypes::new([]),
+            Telemetry::default(),
+        )?;
         let files = match archive.check_takeover(found.empty_partitions > 0).await {
             Err(Error::Refused(_)) => bail!(
                 "the archive is missing at {location}: correct RECADERO_ARCHIVE_URL, or leave out --archive to begin an empty \
@@ -161,7 +175,8 @@ async fn waiting_events(options: &ServeOptions) -> Option<u64> {
         return None;
     }
     let amqp = options.amqp().check("adopt").ok()?;
-    let broker = AmqpBroker::new(&amqp.url, amqp.topology, false, Arc::new(AmqpPublisher::new(&amqp.url)));
+    let broker =
+        AmqpBroker::new(&amqp.url, amqp.topology, Sources::default(), false, Arc::new(AmqpPublisher::new(&amqp.url)));
     let counting = async {
         let mut events = 0;
         for queue in 0..broker.queues() {

@@ -5,7 +5,9 @@ mod export;
 use std::sync::Arc;
 
 use recadero_archive::{Archive, Cleaned};
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::Policy;
 use recadero_redis::RedisStore;
 
@@ -65,7 +67,10 @@ async fn clean(options: Clean) -> anyhow::Result<()> {
 async fn open(options: &StoredDataOptions) -> anyhow::Result<(Archive, StoreSettings, Policy)> {
     let (settings, policy, location) = options.check("archive")?;
     let location = location.ok_or_else(|| ConfigError::new("archive-url", "is missing; set it as for the service"))?;
-    let store = RedisStore::open(store_options(&settings, &policy), Telemetry::default()).await.map_err(refused)?;
-    let archive = open_archive(&location, Arc::new(store), &settings, &policy, Telemetry::default())?;
+    let store = RedisStore::open(store_options(&settings, &policy), Renewal::default(), Telemetry::default())
+        .await
+        .map_err(refused)?;
+    let archive =
+        open_archive(&location, Arc::new(store), &settings, &policy, &EventTypes::new([]), Telemetry::default())?;
     Ok((archive, settings, policy))
 }

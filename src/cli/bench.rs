@@ -25,7 +25,7 @@ pub struct Options {
 }
 
 pub fn run(options: Options) -> anyhow::Result<()> {
-    crate::config::environment::check_worker_threads()?;
+    crate::config::environment::check()?;
     let sibling = env::current_exe()?.with_file_name(PROGRAM);
     let program = if sibling.exists() { sibling } else { PROGRAM.into() };
     let error = Command::new(program).args(options.arguments).exec();

@@ -38,6 +38,8 @@ const DETAIL_CHARS_MAX: usize = 2000;
 /// What is encoded in a segment of a path and in a value of a query.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
+const DEFAULT_API_URL: &str = "http://127.0.0.1:8080";
+
 pub const OTHER_RELEASE: &str = "unexpected response; the API may be of another release, or --api-url may be wrong";
 
 /// Where the API is, and the token for it.
@@ -45,7 +47,7 @@ pub const OTHER_RELEASE: &str = "unexpected response; the API may be of another 
 pub struct Api {
     /// URL of the API
     #[arg(long, visible_alias = "api", value_name = "URL", env = "RECADERO_API_URL")]
-    #[arg(default_value = "http://127.0.0.1:8080", hide_env_values = true)]
+    #[arg(default_value = DEFAULT_API_URL, hide_env_values = true)]
     api_url: String,
     /// Token for the API, which is required; a staff token or a workspace token works within its scopes
     #[arg(long, visible_alias = "token", value_name = "TOKEN", env = "RECADERO_API_TOKEN", hide_env_values = true)]
@@ -60,6 +62,7 @@ impl Api {
 
 /// Parses the URL of the API. Clap's error would not name the variable, and would repeat a password.
 pub fn api_url(text: &str) -> Result<Url, ConfigError> {
+    let text = if text.trim().is_empty() { DEFAULT_API_URL } else { text };
     flags::url(text).map_err(|problem| ConfigError {
         option: "--api-url (RECADERO_API_URL)".to_owned(),
         problem: problem.to_owned(),
@@ -145,7 +148,7 @@ impl Client {
             request: format!("{method} {}", path.split('?').next().unwrap_or(path)),
             status,
             code: problem["code"].as_str().unwrap_or_default().to_owned(),
-            detail: detail + self.token.advice(status.as_u16()),
+            detail,
             retry_after: seconds.map(Duration::from_secs),
         }))
     }

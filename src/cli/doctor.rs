@@ -5,8 +5,8 @@ mod network;
 
 use std::time::Duration;
 
-use recadero_core::clock::Clock;
 use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::process::clock::Clock;
 use recadero_core::security::renewal::Renewal;
 use recadero_redis::RedisStore;
 use url::Url;

@@ -32,7 +32,7 @@ use self::file::{Fault, File, Workspace};
 use self::plan::PlannedStep;
 use super::client::{Api, Client, endpoint_path};
 use crate::input;
-use crate::input::flags::{self, ApiToken, Cleaned};
+use crate::input::flags::{self, ApiToken, Trimmed};
 use crate::input::yaml::Document;
 
 /// The maximum size of a file.
@@ -154,10 +154,10 @@ struct Export {
 #[derive(clap::Args, Clone)]
 struct Target {
     /// Workspace of the endpoint
-    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::workspace))]
     workspace: WorkspaceId,
     /// Id of the endpoint
-    #[arg(value_parser = Cleaned(flags::endpoint))]
+    #[arg(value_parser = Trimmed(flags::endpoint))]
     endpoint: EndpointId,
     /// Print the API's response as one line of JSON
     #[arg(long)]
@@ -213,7 +213,7 @@ async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
     let document = Document::parse(&text).with_context(|| name.clone())?;
     let mut file = File::read(&document).with_context(|| name.clone())?;
     refuse_faults(&name, &document, file.check())?;
-    for line in document.commented_values(&text, &SECRET_FIELDS) {
+    for line in document.commented_values(&SECRET_FIELDS) {
         eprintln!(
             "warning: {name}: line {line}: the value ends before #, which begins a comment; put it in single quotes"
         );
@@ -259,7 +259,7 @@ fn list_instead_of_deleting(steps: &mut Vec<PlannedStep>, json: bool) {
 }
 
 /// Fails if there are faults, and names their places.
-fn refuse_faults(name: &str, document: &Document, faults: Vec<Fault>) -> anyhow::Result<()> {
+fn refuse_faults(name: &str, document: &Document<'_>, faults: Vec<Fault>) -> anyhow::Result<()> {
     let count = faults.len();
     let mut mistakes = faults.into_iter().map(|Fault { field, sentence }| document.mistake(field, sentence));
     if count > 1 {
@@ -360,7 +360,7 @@ mod tests {
             assert!(!mistake_with(&format!("{name}: 1")).contains("unknown field"), "{name}");
         }
         assert_eq!(mistake_with("lost: {events: 3}"), "");
-        assert_eq!(mistake_with("lane: 1"), "unknown field lane; did you mean lanes?");
+        assert_eq!(mistake_with("lane: 1"), "unknown field; did you mean lanes?");
         for misplaced in ["entitled: true", "rate: {events: 1, lost: 1}"] {
             assert!(mistake_with(misplaced).starts_with("unknown field"), "{misplaced}");
         }

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::bail;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::request::segment;
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
+use recadero_core::process::clock::rfc3339;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use super::client::{Api, Client, PAGE_SIZE, Record, Refusal, encoded, endpoint_path, with_query, workspace_path};
 use super::output::{self, count, text};
 use super::progress::Progress;
-use crate::input::flags::{self, Cleaned};
+use crate::input::flags::{self, Trimmed};
 
 /// The number of endpoints that are read at the same time.
 const ENDPOINTS_AT_ONCE: usize = 4;
@@ -73,7 +73,7 @@ enum Command {
 #[derive(clap::Args, Clone)]
 struct List {
     /// Workspace of the events
-    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::workspace))]
     workspace: WorkspaceId,
     /// Only events of this type
     #[arg(long = "type", visible_alias = "event-type", value_name = "TYPE")]
@@ -91,7 +91,7 @@ struct List {
     #[arg(long, value_name = "TIME", value_parser = flags::time)]
     until: Option<u64>,
     /// Maximum number of events
-    #[arg(long, default_value = "50", value_parser = Cleaned(clap::value_parser!(u32).range(1..)))]
+    #[arg(long, default_value = "50", value_parser = Trimmed(clap::value_parser!(u32).range(1..)))]
     limit: u32,
     /// Print one line of JSON for each event
     #[arg(long)]
@@ -107,13 +107,13 @@ struct List {
 #[derive(clap::Args, Clone)]
 struct Target {
     /// Workspace of the event
-    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::workspace))]
     workspace: WorkspaceId,
     /// Id of the event
     #[arg(value_parser = event_id)]
     event: EventId,
     /// Only at this endpoint
-    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::endpoint))]
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::endpoint))]
     endpoint: Option<EndpointId>,
     /// Print the API's responses as lines of JSON
     #[arg(long)]

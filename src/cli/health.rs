@@ -9,7 +9,7 @@ use recadero_http::Trust;
 use serde::Deserialize;
 
 use crate::config::ConfigError;
-use crate::input::flags::Cleaned;
+use crate::input::flags::Trimmed;
 
 /// The timeout of the request. `/readyz` makes no requests of its own, so it answers at once.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -25,7 +25,7 @@ const DEFAULT_ADDRESS: &str = "0.0.0.0:9464";
 pub struct Options {
     /// The value of --ops-addr that the process runs with
     #[arg(long, value_name = "ADDR", env = "RECADERO_OPS_ADDR", default_value = DEFAULT_ADDRESS)]
-    #[arg(value_parser = Cleaned(StringValueParser::new()))]
+    #[arg(value_parser = Trimmed(StringValueParser::new()))]
     ops_addr: String,
     /// Only check that the process responds
     #[arg(long)]

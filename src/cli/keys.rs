@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::security::renewal::Renewal;
 use recadero_core::store::archive::BlockCipher;
 use recadero_redis::{RedisStore, Rotation};
 
@@ -44,13 +46,21 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         return Err(ConfigError::new("encryption-keys", "is missing").into());
     };
     super::block_on(async {
-        let store = RedisStore::open(store_options(&settings, &policy), Telemetry::default()).await.map_err(refused)?;
+        let store = RedisStore::open(store_options(&settings, &policy), Renewal::default(), Telemetry::default())
+            .await
+            .map_err(refused)?;
         let mut needed = BTreeSet::new();
         let rotation = match &location {
             None => store.rotate_keys().await,
             Some(location) => {
-                let archive =
-                    open_archive(location, Arc::new(store.clone()), &settings, &policy, Telemetry::default())?;
+                let archive = open_archive(
+                    location,
+                    Arc::new(store.clone()),
+                    &settings,
+                    &policy,
+                    &EventTypes::new([]),
+                    Telemetry::default(),
+                )?;
                 // Records move from the journals to the files.
                 needed = store.keys_of_journals().await?;
                 needed.extend(archive.inventory().await?.keys);

@@ -16,12 +16,12 @@ use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
-use recadero_core::clock::Clock;
 use recadero_core::credentials::custom_signature::CustomSignature;
 use recadero_core::ids::{EventType, WorkspaceId};
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::subscription;
-use recadero_core::webhook::sign::{Diagnosis, Secret, TOLERANCE, diagnose_with};
-use recadero_core::webhook::{challenge, sign};
+use recadero_core::webhook::challenge;
+use recadero_core::webhook::sign::{self, Diagnosis, Secret, TOLERANCE, diagnose};
 use tokio::net::TcpListener;
 use url::Url;
 
@@ -29,8 +29,8 @@ use self::forward::Forwarder;
 use self::output::{Format, Received};
 use super::client::{Client, api_url};
 use crate::command::{Style, UsageError, stop_on_signals};
-use crate::config::{parse_duration, parse_signature};
-use crate::input::flags::{self, ApiToken, Cleaned};
+use crate::config::parse_signature;
+use crate::input::flags::{self, ApiToken, Trimmed};
 use crate::printing::until_closed;
 
 /// The maximum size of a body: the largest value of `RECADERO_MAX_EVENT_BYTES`, in the envelope of a batch.
@@ -72,7 +72,7 @@ pub struct Options {
     /// Print and forward only events of this type, or of a wildcard such as order.*; repeat it, or use commas
     ///
     /// A batch passes if it contains such an event. Other requests are answered with 200.
-    #[arg(long = "type", value_name = "TYPE", value_delimiter = ',', value_parser = Cleaned(event_type))]
+    #[arg(long = "type", value_name = "TYPE", value_delimiter = ',', value_parser = Trimmed(event_type))]
     types: Vec<String>,
     /// Secret of the endpoint (whsec_…); without one, signatures are not verified
     ///
@@ -103,7 +103,7 @@ pub struct Options {
     skip_verify: bool,
     /// Response status
     #[arg(long, default_value_t = 200, help_heading = ANSWERS)]
-    #[arg(value_parser = Cleaned(clap::value_parser!(u16).range(200..=599)))]
+    #[arg(value_parser = Trimmed(clap::value_parser!(u16).range(200..=599)))]
     status: u16,
     /// Time to wait before the response, such as 6s
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = delay, help_heading = ANSWERS)]
@@ -119,7 +119,7 @@ pub struct Options {
     ///
     /// After the computer has slept or the API was unavailable, the command continues with the next event. It warns
     /// about events that the archive lacks, and exits when its token stops being valid.
-    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace), help_heading = FOLLOWING)]
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::workspace), help_heading = FOLLOWING)]
     #[arg(conflicts_with_all = ["addr", "status", "delay", "reject_invalid"])]
     workspace: Option<WorkspaceId>,
     /// URL of the API
@@ -138,7 +138,7 @@ const SIGNATURES: &str = "Signatures";
 const ANSWERS: &str = "Answers";
 
 fn delay(text: &str) -> Result<Duration, &'static str> {
-    parse_duration(&flags::cleaned(text)).ok_or("expected a duration such as 250ms or 6s")
+    humantime::parse_duration(text).map_err(|_| "expected a duration such as 250ms or 6s")
 }
 
 fn event_type(text: &str) -> Result<String, &'static str> {
@@ -165,10 +165,12 @@ struct Listener {
 }
 
 pub fn run(options: Options) -> anyhow::Result<()> {
-    let is_set = |secret: &&String| !flags::cleaned(secret).is_empty();
-    let signature = options.signature.as_deref().map(flags::cleaned);
-    let signature = signature.as_deref().filter(|text| !text.is_empty()).map(parse_signature);
-    let signature = signature.transpose().map_err(|problem| UsageError { option: "signature", problem })?;
+    let is_set = |secret: &&String| !secret.trim().is_empty();
+    let signature = options.signature.as_deref().map(str::trim);
+    let signature = signature.filter(|text| !text.is_empty()).map(parse_signature);
+    let signature = signature
+        .transpose()
+        .map_err(|problem| UsageError { option: "signature", problem: format!("{problem} (RECADERO_SIGNATURE)") })?;
     // Another sender's secret can have any text after `whsec_`.
     let foreign = |text: &str| signature.is_some().then(|| Secret::from_text(text));
     let parse = |text: &String| secret(text).or_else(|error| foreign(text).ok_or(error));
@@ -218,9 +220,11 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 
 /// Parses a secret. The error does not repeat it: it may be right except for a character.
 fn secret(text: &str) -> Result<Secret, UsageError> {
-    // A secret of Recadero has nothing that cleaning removes. Any other one may have.
-    let cleaned = Some(flags::cleaned(text)).filter(|text| text.starts_with(sign::PREFIX));
-    Secret::parse(cleaned.as_deref().unwrap_or(text)).map_err(|problem| UsageError {
+    // A secret of Recadero has nothing that trimming removes or refuses. Any other one may have.
+    let text = if text.contains(sign::PREFIX) { flags::trimmed(text) } else { Ok(text) };
+    let text =
+        text.map_err(|problem| UsageError { option: "secret", problem: format!("{problem} (RECADERO_SECRET)") })?;
+    Secret::parse(text).map_err(|problem| UsageError {
         option: "secret",
         problem: format!(
             "{problem}; copy it (RECADERO_SECRET) from where you created the endpoint or rotated its secret"
@@ -288,7 +292,7 @@ impl Listener {
         let host = header("x-forwarded-host").or(header("host")).unwrap_or_default();
         let url = format!("{}://{host}{uri}", header("x-forwarded-proto").unwrap_or("http"));
         let signature = self.signature.as_deref().map(|signature| signature.for_url(&url));
-        (!self.secrets.is_empty()).then(|| diagnose_with(signature.as_deref(), headers, body, &context))
+        (!self.secrets.is_empty()).then(|| diagnose(signature.as_deref(), headers, body, &context))
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use bytesize::ByteSize;
 use parking_lot::Mutex;
-use recadero_core::clock::Clock;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::StoreError;
 use recadero_core::store::format::{FORMAT_NEWEST, MigrationStep};
@@ -30,7 +30,9 @@ Examples:
 /// It only needs Redis. It can be interrupted at any point and run again. It refuses to
 /// run while it can see a process of an earlier release.
 ///
-/// From format 3 or later: upgrade all processes first. Events flow while the format is raised. There is no way back.
+/// From format 8: upgrade all processes first. Events flow while the format is raised. There is no way back.
+///
+/// From formats 3 to 7, which this release does not serve: stop the processes of earlier releases first. It takes a second.
 ///
 /// From format 1: stop all processes first; events wait in RabbitMQ. The data is copied to new keys, and the old ones stay
 /// until --clean.
@@ -108,7 +110,7 @@ fn print_plan(plan: &Plan, decisions: Decisions) {
             }
         }
         None if plan.format < FORMAT_NEWEST => {
-            println!("would raise the format while events flow; that needs no memory, and there is no way back");
+            println!("would raise the format; that needs no memory, and there is no way back");
         }
         None => println!("would change nothing, and needs no memory"),
     }

@@ -71,7 +71,7 @@ fn unused_proxy(settings: &Settings) -> Option<String> {
 /// A warning if workspaces have endpoints, and nobody who gets their notices. What cannot be read is left out, because
 /// other checks report it.
 pub async fn in_workspaces(store: &RedisStore, plans: &Plans) -> Option<Finding> {
-    let workspaces = store.workspaces(Seek::First, None, WORKSPACES_MAX).await.ok()?;
+    let workspaces = store.workspaces(Seek::First, None, WORKSPACES_MAX).await.ok()?.require_complete().ok()?;
     let scope = if workspaces.len() == WORKSPACES_MAX { "at least " } else { "" };
     let check = |workspace: WorkspaceId| async move {
         let lacks = lacks_recipients(store, plans, &workspace).await;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use recadero_core::clock::Clock;
+use recadero_core::process::clock::Clock;
 
 /// The shortest time between two lines.
 const LINE_EVERY: Duration = Duration::from_secs(2);

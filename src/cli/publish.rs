@@ -10,9 +10,9 @@ mod splitter;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use recadero_core::clock::Clock;
 use recadero_core::events::sources::Sources;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::Clock;
 use tokio::time::interval;
 use url::Url;
 
@@ -21,7 +21,7 @@ use self::source::Source;
 use super::output;
 use crate::command::UsageError;
 use crate::config::{AmqpOptions, EventRuleOptions, SourcesOptions};
-use crate::input::flags::{self, ApiToken, Cleaned};
+use crate::input::flags::{self, ApiToken, Trimmed};
 
 /// The maximum number of events in a batch. The next batch is sent when all of them are confirmed.
 const BATCH_EVENTS_MAX: usize = 256;
@@ -51,7 +51,7 @@ Examples:
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
     /// Workspace to publish as; defaults to demo
-    #[arg(long, value_parser = Cleaned(flags::workspace), help_heading = EVENTS)]
+    #[arg(long, value_parser = Trimmed(flags::workspace), help_heading = EVENTS)]
     workspace: Option<WorkspaceId>,
     /// Event type of the samples; without it, all types with a sample take turns
     ///
@@ -59,16 +59,16 @@ pub struct Options {
     ///
     /// If the type has no sample, the event has only its type and id.
     #[arg(long = "type", value_name = "TYPE", conflicts_with = "file", help_heading = EVENTS)]
-    #[arg(value_parser = Cleaned(clap::builder::StringValueParser::new()))]
+    #[arg(value_parser = Trimmed(clap::builder::StringValueParser::new()))]
     event_type: Option<String>,
     /// File with events: JSON objects with an `event_type`, one after another (NDJSON) or in an array; `-` reads stdin
     #[arg(long, help_heading = EVENTS)]
     file: Option<PathBuf>,
     /// Number of events; defaults to one of each sample or the whole file
-    #[arg(long, value_parser = Cleaned(clap::value_parser!(u64)), help_heading = EVENTS)]
+    #[arg(long, value_parser = Trimmed(clap::value_parser!(u64)), help_heading = EVENTS)]
     count: Option<u64>,
     /// Events per second; defaults to as many as are confirmed
-    #[arg(long, value_parser = Cleaned(clap::value_parser!(u32).range(1..=1_000_000)), help_heading = EVENTS)]
+    #[arg(long, value_parser = Trimmed(clap::value_parser!(u32).range(1..=1_000_000)), help_heading = EVENTS)]
     rate: Option<u32>,
     /// Check the events instead of publishing them
     ///

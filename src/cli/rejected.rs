@@ -9,14 +9,14 @@ use anyhow::{Context, bail, ensure};
 use async_trait::async_trait;
 use recadero_amqp::{AmqpPublisher, AmqpRejectedMessages};
 use recadero_api::intake::rejected::RejectedView;
-use recadero_core::clock::Clock;
 use recadero_core::events::event::RejectReason;
 use recadero_core::events::event_types::{EventTypes, UnknownEventTypes};
-use recadero_core::message::{Message, SOURCE_HEADER};
-use recadero_core::publisher::OutgoingMessage;
-use recadero_core::rejects::{
+use recadero_core::events::message::{Message, SOURCE_HEADER};
+use recadero_core::messaging::publisher::OutgoingMessage;
+use recadero_core::messaging::rejects::{
     BODY_BYTES_MAX, LIST_MAX, RejectedMessages, ReplayError, ReplayFilter, Subject, Summary, replay_all,
 };
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::erasure_times::{ErasureTimes, WithoutErased};
 use recadero_redis::{RedisStore, survey};
@@ -25,7 +25,7 @@ use super::client::Record;
 use super::output::{self, printable};
 use super::serve::{refused, store_options};
 use crate::config::{AmqpOptions, SourcesOptions, StoreOptions};
-use crate::input::flags::Cleaned;
+use crate::input::flags::Trimmed;
 
 /// List rejected messages, or publish them again
 ///
@@ -56,7 +56,7 @@ enum Command {
 #[derive(clap::Args, Clone)]
 struct List {
     /// Maximum number of messages to list
-    #[arg(long, default_value = "100", value_parser = Cleaned(clap::value_parser!(u32).range(1..=LIST_MAX as i64)))]
+    #[arg(long, default_value = "100", value_parser = Trimmed(clap::value_parser!(u32).range(1..=LIST_MAX as i64)))]
     limit: u32,
     /// Print one line of JSON for each message, with the fields of the API
     #[arg(long)]
@@ -167,7 +167,7 @@ impl Filter<'_> {
         self.unreadable.fetch_add(1, Ordering::Relaxed);
         let message = Message::from(message);
         let any_type = EventTypes::new([]).with_unknown(UnknownEventTypes::Accept);
-        let rejection = message.decode_with(self.without_erased.sources, &any_type, BODY_BYTES_MAX).err();
+        let rejection = message.decode(self.without_erased.sources, &any_type, BODY_BYTES_MAX).err();
         message.to_rejected(&rejection.unwrap_or_else(|| RejectReason::MissingWorkspaceId.with_detail("")))
     }
 }
@@ -223,7 +223,7 @@ fn with_rejects(
     let sources = sources.check(&amqp.topology)?;
     super::block_on(async {
         let publisher = Arc::new(AmqpPublisher::new(&amqp.url));
-        let rejects = AmqpRejectedMessages::new(&amqp.url, publisher.clone()).with_sources(sources);
+        let rejects = AmqpRejectedMessages::new(&amqp.url, publisher.clone(), sources);
         let result = operation(&rejects, &amqp.topology.exchange).await;
         rejects.close().await;
         publisher.close().await;

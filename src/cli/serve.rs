@@ -14,25 +14,21 @@ use std::time::Duration;
 
 use anyhow::Context;
 use recadero_amqp::{AmqpBroker, AmqpPublisher, AmqpRejectedMessages};
-use recadero_api::document::swagger_ui;
-use recadero_api::library::Api;
-use recadero_api::serve::{OPS_CONNECTIONS_MAX, TrustedProxies, listen, serve};
-use recadero_api::{AdminTokens, WorkspaceTokens, serve};
-use recadero_core::backoff::Backoff;
-use recadero_core::broker::Broker;
-use recadero_core::clock::Clock;
+use recadero_api::serve::{self, OPS_CONNECTIONS_MAX, TrustedProxies, listen, serve};
+use recadero_api::{AdminTokens, WorkspaceTokens};
+use recadero_archive::Archive;
+use recadero_core::flow::backoff::Backoff;
+use recadero_core::messaging::broker::Broker;
+use recadero_core::messaging::publisher::Publisher;
+use recadero_core::messaging::rejects::RejectedMessages;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
-use recadero_core::publisher::Publisher;
-use recadero_core::rejects::RejectedMessages;
+use recadero_core::process::clock::Clock;
 use recadero_core::security::renewal::Renewal;
-use recadero_core::settings::policy::{MailServer, OnExhausted, Policy};
-use recadero_core::store::MembershipStore;
-use recadero_core::store::Store;
-use recadero_core::store::StoreError;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_BORROWING, FORMAT_EVENT_LOG, FORMAT_HOLDING};
+use recadero_core::settings::policy::{MailServer, Policy};
+use recadero_core::store::{Store, StoreError};
 use recadero_core::webhook::Sender;
-use recadero_delivery::egress::judged;
+use recadero_delivery::egress::Egress;
 use recadero_intake::router::WHOLE_LANES_MAX;
 use recadero_notify::NotificationChannel;
 use recadero_notify::mail::EmailWriter;
@@ -44,8 +40,7 @@ use recadero_sender::{HttpOptions, HttpSender};
 use recadero_telemetry::event_schemas::SchemaChecks;
 use recadero_telemetry::health::{Health, ops_routes};
 use recadero_telemetry::ignored_types::IgnoredTypes;
-use recadero_telemetry::log;
-use recadero_telemetry::log::LogSink;
+use recadero_telemetry::log::{self, LogSink};
 use recadero_telemetry::metrics::Metrics;
 use recadero_telemetry::otlp::OtlpTraces;
 use recadero_telemetry::working_roles::WorkingRoles;
@@ -165,7 +160,7 @@ async fn run_service(
     log_startup: impl FnOnce(&Settings),
 ) -> anyhow::Result<()> {
     let (metrics, health) = (Arc::new(Metrics::new(&settings.event_types)), Arc::new(Health::new(settings.roles)));
-    metrics.set_schema_version(recadero_redis::SCHEMA_VERSION);
+    metrics.set_schema_version(recadero_core::store::format::FORMAT_NEWEST);
     let stop = stop_on_signals_with({
         let (metrics, grace) = (metrics.clone(), humantime::format_duration(settings.shutdown_grace).to_string());
         move |signal| {
@@ -230,21 +225,21 @@ async fn serve_components(
     let mut archive = None;
     if let Some(location) = &settings.archive {
         let (store, telemetry) = (components.store.clone(), components.telemetry.clone());
-        let opened = open_archive(location, store, &settings.store, &settings.policy, telemetry)?;
-        archive = Some(Arc::new(opened.with_routing(&settings.event_types, &settings.policy.plans)));
+        let opened =
+            open_archive(location, store, &settings.store, &settings.policy, &settings.event_types, telemetry)?;
+        archive = Some(Arc::new(opened));
     }
     tracing::info!("recadero started");
-    let rejected = AmqpRejectedMessages::new(&settings.amqp.url, components.publisher.clone());
-    let api = api(settings, &components, Arc::new(rejected.with_sources(settings.sources.clone())));
-    let routes = public_port::routes_with_archive(api, swagger_ui::routes(), archive.clone());
+    let rejected =
+        AmqpRejectedMessages::new(&settings.amqp.url, components.publisher.clone(), settings.sources.clone());
+    let routes = public_port::routes(api_parts(settings, &components, Arc::new(rejected), archive.clone()));
     let options =
         serve::Options { proxies: TrustedProxies::new(settings.trusted_proxies.clone()), ..serve::Options::default() };
     let api_threads = ApiThreads::start().context("cannot start the API's threads")?;
     let (stop_api, grace) = (stop.clone(), settings.shutdown_grace);
     let serve_api = move |listener, routes| serve(listener, routes, options, stop_api, grace);
     let http = http_listener.map(|listener| api_threads.spawn(listener, routes, serve_api)).transpose()?;
-    let mut service =
-        tokio::spawn(app::run_with_archive(app_options(settings, name), components, archive, stop.clone()));
+    let mut service = tokio::spawn(app::run(app_options(settings, name), components, archive, stop.clone()));
     tokio::select! {
         biased;
         () = stop.cancelled() => {}
@@ -260,19 +255,21 @@ async fn serve_components(
 }
 
 /// The parts of the API and the console.
-pub(crate) fn api(
+pub(crate) fn api_parts(
     settings: &Settings,
     components: &Components,
     rejected_messages: Arc<dyn RejectedMessages>,
-) -> Arc<Api> {
+    archive: Option<Arc<Archive>>,
+) -> recadero_api::Parts {
     let mail_server = match &components.mail {
         Some(_) => MailServer::Present,
         None if settings.roles.notifier => MailServer::Absent,
         None => MailServer::Unknown,
     };
-    Arc::new(Api {
+    recadero_api::Parts {
         store: components.store.clone(),
-        sender: components.sender.clone(),
+        archive: archive.map(|archive| archive as _),
+        sender: components.egress.sender.clone(),
         publisher: components.publisher.clone(),
         rejected_messages,
         exchange: settings.amqp.topology.exchange.clone(),
@@ -287,7 +284,7 @@ pub(crate) fn api(
         demo: None,
         clock: components.clock.clone(),
         telemetry: components.telemetry.clone(),
-    })
+    }
 }
 
 /// Listens on an address. An error names the option that the address comes from.
@@ -362,23 +359,7 @@ async fn open_store(
     renewal: Renewal<recadero_redis::Options>,
     telemetry: Telemetry,
 ) -> Result<RedisStore, StoreError> {
-    let holds = options.policy.on_exhausted == OnExhausted::Hold;
-    let archives = options.policy.archive.is_some();
-    let keeps_unrouted = options.policy.keeps_unrouted_events();
-    let borrows = options.policy.backlog_borrow;
-    let store = RedisStore::open_renewing(options, renewal, telemetry).await?;
-    if holds && store.format() < FORMAT_HOLDING {
-        tracing::warn!("RECADERO_ON_EXHAUSTED has no effect until `recadero migrate` has finished the upgrade");
-    }
-    if archives && store.format() < FORMAT_ARCHIVE {
-        tracing::warn!("RECADERO_ARCHIVE_URL has no effect until `recadero migrate` has finished the upgrade");
-    }
-    if keeps_unrouted && store.format() < FORMAT_EVENT_LOG {
-        tracing::warn!("RECADERO_ARCHIVE_EVENTS has no effect until `recadero migrate` has finished the upgrade");
-    }
-    if borrows && store.format() < FORMAT_BORROWING {
-        tracing::warn!("RECADERO_BACKLOG_BORROW has no effect until `recadero migrate` has finished the upgrade");
-    }
+    let store = RedisStore::open(options, renewal, telemetry).await?;
     match store.try_durability().await {
         Err(StoreError::NotDurable(detail)) => tracing::warn!(detail, "Redis lacks a replica; events stay in RabbitMQ"),
         tried => tried?,
@@ -412,7 +393,7 @@ fn build_components(
         true => publisher.declaring_outcomes(settings.declare),
         false => publisher,
     });
-    let broker = AmqpBroker::with_sources(
+    let broker = AmqpBroker::new(
         &amqp.url,
         amqp.topology.clone(),
         settings.sources.clone(),
@@ -432,25 +413,25 @@ pub(crate) fn components(
     telemetry: Telemetry,
 ) -> anyhow::Result<Components> {
     let egress = &settings.egress;
-    let roots = options.renewal_of_roots();
     let options = HttpOptions {
         timeout: settings.policy.timeout,
         extra_roots: egress.extra_roots.clone(),
+        renewal_of_roots: options.renewal_of_roots(),
         egress_proxy: egress.proxy.clone(),
     };
     let clock = Clock::system();
     let lookup = SystemLookup::new(egress.name_servers.clone());
-    let sender = HttpSender::renewing(&options, roots, Arc::new(egress.guard.clone()), Arc::new(lookup), clock.clone())
+    let sender = HttpSender::new(&options, Arc::new(egress.guard.clone()), Arc::new(lookup), clock.clone())
         .map_err(|error| ConfigError::new("ca-file", error))?;
     let sender: Arc<dyn Sender> = Arc::new(sender.with_names_of(settings.policy.signature.as_deref()));
     let writer = email_writer(settings, store.clone());
-    let sender = judged(sender, store.clone(), clock.clone(), &settings.policy);
-    let notice_urls = UrlChannel::all(&writer, &sender, &clock);
+    let egress = Egress::new(sender, store.clone(), clock.clone(), &settings.policy);
+    let notice_urls = UrlChannel::all(&writer, &egress.sender, &clock);
     let mail = settings
         .mail
         .clone()
         .map(|Mail { relay, from }| Arc::new(EmailChannel { writer, relay, from }) as Arc<dyn NotificationChannel>);
-    Ok(Components { store, broker, publisher, mail, notice_urls, sender, clock, telemetry })
+    Ok(Components { store, broker, publisher, mail, notice_urls, egress, clock, telemetry })
 }
 
 pub(crate) fn email_writer(settings: &Settings, store: Arc<dyn Store>) -> EmailWriter {

@@ -5,8 +5,7 @@ use serde_json::json;
 
 use super::client::{Api, workspace_path};
 use super::output::{self, printable, text};
-use crate::config::parse_duration;
-use crate::input::flags::{self, Cleaned, cleaned};
+use crate::input::flags::{self, Trimmed};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -32,7 +31,7 @@ enum Command {
 #[command(after_long_help = EXAMPLES)]
 struct Create {
     /// Workspace that the token gives access to
-    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace), required_unless_present = "staff")]
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::workspace), required_unless_present = "staff")]
     workspace: Option<WorkspaceId>,
     /// Create a staff token, which gives access to all workspaces
     #[arg(long, conflicts_with = "workspace", requires = "name")]
@@ -63,7 +62,8 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 
 /// Parses the lifetime of a token into seconds. The API checks its limits.
 pub fn lifetime(text: &str) -> Result<u64, &'static str> {
-    let duration = parse_duration(&cleaned(text)).ok_or("expected a duration with a unit, such as 12h or 30d")?;
+    let duration =
+        humantime::parse_duration(text).map_err(|_| "expected a duration with a unit, such as 12h or 30d")?;
     Ok(duration.as_secs())
 }
 
@@ -75,7 +75,7 @@ async fn create(options: Create) -> anyhow::Result<()> {
     };
     let mut body = json!({"name": options.name, "ttl_seconds": options.ttl});
     if !options.scopes.is_empty() {
-        body["scopes"] = options.scopes.iter().map(|scope| cleaned(scope)).collect();
+        body["scopes"] = options.scopes.iter().map(|scope| scope.trim()).collect();
     }
     let created = client.post(&path, &body).await?;
     if let Some(workspace) = &options.workspace {

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::client::{Api, Client, Record, Refusal, workspace_path};
 use super::output::{self, printable, text};
 use super::tokens::lifetime;
-use crate::input::flags::{self, Cleaned, cleaned};
+use crate::input::flags::{self, Trimmed};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -70,7 +70,7 @@ struct Changes {
     #[arg(long)]
     name: Option<String>,
     /// Language of the notices
-    #[arg(long, value_parser = Cleaned(clap::builder::PossibleValuesParser::new(["en", "es"])))]
+    #[arg(long, ignore_case = true, value_parser = Trimmed(clap::builder::PossibleValuesParser::new(["en", "es"])))]
     locale: Option<String>,
 }
 
@@ -99,7 +99,7 @@ struct Link {
 #[derive(clap::Args, Clone)]
 struct Target {
     /// Id of the workspace
-    #[arg(value_parser = Cleaned(flags::workspace))]
+    #[arg(value_parser = Trimmed(flags::workspace))]
     workspace: WorkspaceId,
     /// Print one line of JSON
     #[arg(long)]
@@ -152,16 +152,16 @@ impl Changes {
     fn into_body(self) -> Value {
         let mut body = json!({});
         if let Some(plan) = self.plan {
-            body["plan"] = cleaned(&plan).into();
+            body["plan"] = plan.trim().into();
         }
         if self.no_notify || !self.notify.is_empty() {
-            body["notify"] = self.notify.iter().map(|address| cleaned(address)).collect();
+            body["notify"] = self.notify.iter().map(|address| address.trim()).collect();
         }
         if let Some(name) = self.name {
             body["name"] = name.into();
         }
         if let Some(locale) = self.locale {
-            body["locale"] = locale.into();
+            body["locale"] = locale.to_lowercase().into();
         }
         body
     }

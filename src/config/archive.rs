@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use recadero_archive::{Archive, Error, Location, Parts, Storage};
-use recadero_core::clock::Clock;
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents, Policy};
 use recadero_core::store::Store;
 
@@ -52,12 +53,12 @@ impl ArchiveOptions {
     /// The rules of the archive, if there is one.
     pub fn policy(&self) -> Option<ArchivePolicy> {
         self.archive_url.as_ref()?;
-        let mut policy = ArchivePolicy::default();
-        policy.retention = self.archive_retention;
-        policy.events = self.archive_events;
-        policy.interval = self.archive_interval;
-        policy.buffer_bytes = self.archive_buffer_bytes;
-        Some(policy)
+        Some(ArchivePolicy {
+            retention: self.archive_retention,
+            events: self.archive_events,
+            interval: self.archive_interval,
+            buffer_bytes: self.archive_buffer_bytes,
+        })
     }
 }
 
@@ -88,6 +89,7 @@ pub fn open_archive(
     store: Arc<dyn Store>,
     settings: &StoreSettings,
     policy: &Policy,
+    event_types: &EventTypes,
     telemetry: Telemetry,
 ) -> Result<Archive, ConfigError> {
     Ok(Archive::new(Parts {
@@ -96,6 +98,8 @@ pub fn open_archive(
         partitions: settings.partitions,
         policy: policy.archive.unwrap_or_default(),
         limits: policy.limits.clone(),
+        event_types: event_types.clone(),
+        plans: policy.plans.clone(),
         cipher: Some(Arc::new(settings.encryption.clone())),
         clock: Clock::system(),
         telemetry,

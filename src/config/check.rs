@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 use recadero_core::ids::EventType;
 use recadero_core::parsing::text::check_name;
-use recadero_core::sensitive::Sensitive;
+use recadero_core::security::sensitive::Sensitive;
 use recadero_core::settings::policy::{ALL_PLANS, Plans};
 use recadero_notify::smtp::{Sender, SmtpRelay};
 use recadero_telemetry::log::check_filter;

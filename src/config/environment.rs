@@ -1,62 +1,43 @@
-//! Variables that do not pass through [`RawOptions`](super::RawOptions), mostly because libraries read them.
+//! Variables that do not pass through [`RawOptions`](super::RawOptions), because libraries read them.
 //!
-//! They are cleaned like the options. A process cannot change its own environment without `unsafe` code, so if a value needs
-//! cleaning, the program executes itself again with the cleaned one. It keeps its process id and its open files.
-//!
-//! They are `AWS_*`, `OTEL_*`, `SSL_CERT_FILE`, `SSL_CERT_DIR`, the variables for proxies, and `TOKIO_WORKER_THREADS`
-//! (1 to 1024). An invalid value for S3 or the threads ends the process with status 2 and the variable's name. An
-//! overridden variable is not checked, such as `AWS_DEFAULT_REGION` beside `AWS_REGION`. Another program that calls
-//! `command::main` gets the checks, but not the cleaning.
-//!
-//! Rejected: passing each cleaned value to its library. Several prefer the environment, or have no other way to get it.
+//! A process cannot change its own environment without `unsafe` code. So a value that a library would misread is refused.
 
 use std::env;
-use std::os::unix::process::CommandExt;
-use std::process::Command;
 
 use super::ConfigError;
 use super::check::certificates;
 use super::parse::invalid;
-use crate::input::flags::cleaned;
+use crate::input::flags::trimmed;
 
-/// The beginnings of the names of variables that are cleaned, and that count as unset if they are empty.
-const PREFIXES: [&str; 5] = ["AWS_", "OTEL_", "SSL_CERT_", "TOKIO_", "RECADERO_API_URL"];
+/// Where the system's CA certificates are.
+const CERTIFICATES: [&str; 2] = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
 
-/// These are cleaned too, in either letter case. An empty one stays, because it overrides its other spelling.
+/// They count in either letter case.
 const PROXIES: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"];
 
 const WORKER_THREADS_MAX: usize = 1024;
 
-/// Returns if the variables are clean, and otherwise starts the program again. Call it before any other work.
-pub fn clean() -> Result<(), ConfigError> {
-    let changes = changes();
-    let Some((first, _)) = changes.first() else { return Ok(()) };
-    let failed = |error: std::io::Error| ConfigError {
-        option: first.clone(),
-        problem: format!(
-            "is empty, or has spaces or quotation marks around it, and cannot be cleaned: {error}; correct it"
-        ),
-    };
-    let program = env::current_exe().map_err(failed)?;
-    // After `ld-linux.so.2 recadero`, the system names the loader as the program.
-    if program.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"ld-")) {
-        return Err(failed(std::io::Error::other("the program was started through a loader")));
-    }
-    let mut command = Command::new(program);
-    let mut arguments = env::args_os();
-    command.arg0(arguments.next().unwrap_or_default()).args(arguments);
-    for (name, value) in &changes {
-        match value {
-            Some(value) => command.env(name, value),
-            None => command.env_remove(name),
+/// Refuses the values that a library would misread.
+pub fn check() -> Result<(), ConfigError> {
+    for (name, value) in env::vars_os() {
+        let (Some(name), Some(value)) = (name.to_str(), value.to_str()) else { continue };
+        let is_certificates = CERTIFICATES.contains(&name);
+        if !is_certificates && !PROXIES.iter().any(|proxy| name.eq_ignore_ascii_case(proxy)) {
+            continue;
+        }
+        let problem = match trimmed(value) {
+            Err(problem) => problem,
+            Ok(text) if text != value => "has white space around it; remove that",
+            Ok("") if name == "SSL_CERT_FILE" => "is empty, so no CA certificate would be found; unset it",
+            Ok(_) => continue,
         };
+        return Err(ConfigError { option: name.to_owned(), problem: problem.to_owned() });
     }
-    // Each change shortens the environment, so the program does not start again for ever.
-    Err(failed(command.exec()))
+    check_worker_threads()
 }
 
 /// Refuses the values of `TOKIO_WORKER_THREADS` at which Tokio would panic.
-pub fn check_worker_threads() -> Result<(), ConfigError> {
+fn check_worker_threads() -> Result<(), ConfigError> {
     const NAME: &str = "TOKIO_WORKER_THREADS";
     let Some(value) = env::var_os(NAME) else { return Ok(()) };
     let text = value.to_string_lossy();
@@ -86,28 +67,9 @@ pub fn https_proxy() -> Option<&'static str> {
 /// The certificates of `RECADERO_CA_FILE`, for commands that have no flag for it.
 pub fn extra_roots() -> Result<Option<Vec<u8>>, ConfigError> {
     const NAME: &str = "RECADERO_CA_FILE";
-    let path = cleaned(&env::var_os(NAME).unwrap_or_default().to_string_lossy());
-    if path.is_empty() {
+    let path = env::var(NAME).unwrap_or_default();
+    if path.trim().is_empty() {
         return Ok(None);
     }
-    certificates(&path).map(Some).map_err(|problem| ConfigError { option: NAME.to_owned(), problem })
-}
-
-/// The variables that are not clean, each with its new value. `None` removes it.
-fn changes() -> Vec<(String, Option<String>)> {
-    let mut changes = Vec::new();
-    for (name, value) in env::vars_os() {
-        let (Ok(name), Ok(value)) = (name.into_string(), value.into_string()) else { continue };
-        let is_proxy = PROXIES.iter().any(|proxy| name.eq_ignore_ascii_case(proxy));
-        if !is_proxy && !PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
-            continue;
-        }
-        let clean = cleaned(&value);
-        if clean.is_empty() && !is_proxy {
-            changes.push((name, None));
-        } else if clean != value {
-            changes.push((name, Some(clean)));
-        }
-    }
-    changes
+    certificates(path.trim()).map(Some).map_err(|problem| ConfigError { option: NAME.to_owned(), problem })
 }

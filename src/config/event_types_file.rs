@@ -43,9 +43,6 @@ const ENTRIES_MAX: usize = 2_000;
 const SMALL_BYTES_MAX: usize = 1 << 20;
 const SMALL_ENTRIES_MAX: usize = 256;
 
-/// How much the aliases of a large file may stand for, in bytes. Each type gets a copy.
-const LARGE_ALIAS_BYTES_MAX: usize = 16 << 20;
-
 /// The maximum length of a name or a use, in characters.
 const TEXT_CHARS_MAX: usize = 300;
 
@@ -222,13 +219,7 @@ fn is_large(text: &str, entries: usize) -> bool {
 }
 
 fn read_yaml(text: &str) -> Result<Catalogue, String> {
-    let document = yaml::Document::parse(text).map_err(|mistake| mistake.to_string())?;
-    if document.alias_bytes > LARGE_ALIAS_BYTES_MAX && is_large(text, document.count("event_types")) {
-        return Err(format!(
-            "its aliases stand for more than {LARGE_ALIAS_BYTES_MAX} bytes; give each schema only the definitions that it uses"
-        ));
-    }
-    document.read().map_err(|mistake| mistake.to_string())
+    yaml::Document::parse(text).and_then(|document| document.read()).map_err(|mistake| mistake.to_string())
 }
 
 /// Validates an entry. What it leaves out stays as it is for a built-in type.

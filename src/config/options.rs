@@ -17,7 +17,7 @@ use recadero_core::credentials::custom_signature::CustomSignature;
 use recadero_core::events::chat_message::LinkTemplate;
 use recadero_core::events::event_types::UnknownEventTypes;
 use recadero_core::ids::EventType;
-use recadero_core::sensitive::Sensitive;
+use recadero_core::security::sensitive::Sensitive;
 use recadero_core::settings::policy::{GoneRule, IdConflicts, OnExhausted, Plans, QuotaScope};
 use recadero_notify::smtp::{Sender, SmtpRelay};
 use recadero_redis::{Durability, EncryptionKey};
@@ -352,7 +352,7 @@ pub struct Console {
     #[arg(long, env = "RECADERO_CONSOLE_WORDING", value_name = "WORDING", default_value = "messaging")]
     #[arg(value_parser = choice(&[("messaging", Vocabulary::Messaging), ("general", Vocabulary::General)]))]
     pub console_wording: Vocabulary,
-    /// Where users find webhooks in the platform, for e-mails and the sign-in page, such as "Developers → Webhooks"
+    /// Where users find webhooks in the platform, for e-mails and the sign-in page, such as Developers → Webhooks
     ///
     /// Both languages quote it. Without it, the wording messaging says "Settings → Integrations → Webhooks", and
     /// general names no place.
@@ -565,7 +565,7 @@ pub struct Limits {
     /// Let a backlog grow to fifty times its limits on events and bytes while Redis has free memory; off by
     /// default if you have set either limit below its default
     ///
-    /// It needs the command INFO, storage format 7, and either maxmemory or RECADERO_REDIS_MAX_MEMORY. The age limit
+    /// It needs the command INFO, and either maxmemory or RECADERO_REDIS_MAX_MEMORY. The age limit
     /// and RECADERO_DROPPED_MAX_EVENTS stay the same. Restoring dropped events can borrow, but a replay cannot.
     ///
     /// A backlog that has borrowed keeps the larger limits until it is within the plain ones again, even if you turn

@@ -10,13 +10,12 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use recadero_core::parsing::input::typed::choice;
-use recadero_core::sensitive::Sensitive;
+use recadero_core::security::sensitive::Sensitive;
 use recadero_telemetry::otlp::{Sampler, TracingSettings};
 
 use super::check::{certificates, collector_url};
 use super::parse::invalid;
 use super::raw_options::ConfigError;
-use crate::input::flags::cleaned;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -49,7 +48,7 @@ pub(super) struct Tracing {
 
 /// Reads the settings for traces from the environment. `base` is the endpoint for all signals.
 pub(super) fn tracing(base: Option<Sensitive>) -> Result<Tracing, ConfigError> {
-    read(base, &|name| std::env::var(name).ok().map(|text| cleaned(&text)).filter(|text| !text.is_empty()))
+    read(base, &|name| std::env::var(name).ok().map(|text| text.trim().to_owned()).filter(|text| !text.is_empty()))
 }
 
 fn read(base: Option<Sensitive>, lookup: &dyn Fn(&str) -> Option<String>) -> Result<Tracing, ConfigError> {

@@ -31,28 +31,21 @@ pub fn duration(range: RangeInclusive<Duration>) -> impl TypedValueParser<Value 
 fn duration_in(range: &RangeInclusive<Duration>, text: &str) -> Result<Duration, String> {
     let [start, end] = [*range.start(), *range.end()].map(humantime::format_duration);
     let is_number = text.parse::<f64>().is_ok_and(f64::is_finite);
-    let advice = match parse_duration(text) {
+    let duration = humantime::parse_duration(text).ok();
+    let advice = match duration {
         Some(_) if text.contains('M') => "; M means months, and m minutes".to_owned(),
         // Only the options for how long something is kept allow a year.
         None if is_number && *range.end() >= YEAR => format!("; add a unit, as in {text}d or {text}h"),
         None if is_number => format!("; add a unit, as in {text}s"),
         _ => String::new(),
     };
-    let duration = parse_duration(text).filter(|duration| range.contains(duration));
+    let duration = duration.filter(|duration| range.contains(duration));
     duration.ok_or_else(|| invalid(text, format!("a duration from {start} to {end}{advice}")))
 }
 
 /// Parses a duration in a range, or `off`.
 pub fn duration_or_off(range: RangeInclusive<Duration>) -> impl TypedValueParser<Value = Option<Duration>> {
     move |text: &str| (!text.eq_ignore_ascii_case("off")).then(|| duration_in(&range, text)).transpose()
-}
-
-/// Parses any duration. Only the unit `M`, months, depends on its letter case.
-pub fn parse_duration(text: &str) -> Option<Duration> {
-    let in_lower_case = || text.replace("MS", "ms").replace("MIN", "min").replace("Min", "min");
-    let keeping_months = |c: char| if c == 'M' { c } else { c.to_ascii_lowercase() };
-    let other = || humantime::parse_duration(&in_lower_case().chars().map(keeping_months).collect::<String>());
-    humantime::parse_duration(text).or_else(|_| other()).ok()
 }
 
 /// Parses a size such as `262144`, `512KiB` or `64MiB`, in bytes.
@@ -63,7 +56,7 @@ pub fn size(range: RangeInclusive<u64>) -> impl TypedValueParser<Value = u64> {
 /// Parses one of the names in `choices`.
 pub fn choice<T: Copy + Send + Sync>(choices: &'static [(&str, T)]) -> impl TypedValueParser<Value = T> {
     let names = PossibleValuesParser::new(choices.iter().map(|(name, _)| *name));
-    names.map(|text| choices.iter().find(|(name, _)| *name == text).expect("one of the names").1)
+    names.map(|text| choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(&text)).expect("one of the names").1)
 }
 
 /// Parses a success rule. The help and completions offer the two that have names.

@@ -32,7 +32,8 @@ pub fn default_of(preset: Option<&str>, flag: &str, own: &ArgMatches) -> Option<
     if flag == "backlog-borrow" && has_lowered_backlog_limit(own) {
         return Some("false".to_owned());
     }
-    let part = GENERAL_DEFAULTS.iter().find(|(name, _)| preset == Some(GENERAL) && *name == flag);
+    let is_general = preset.is_some_and(|name| name.eq_ignore_ascii_case(GENERAL));
+    let part = GENERAL_DEFAULTS.iter().find(|(name, _)| is_general && *name == flag);
     part.map(|(_, value)| (*value).to_owned())
 }
 

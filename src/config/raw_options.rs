@@ -1,11 +1,12 @@
 //! The options as text, before clap parses them into the typed structs of [`options`](super::options).
 //!
 //! Parsing has two steps. First, clap collects text from the command line and the environment in [`RawOptions`]. Then
-//! [`RawOptions::parse`] reads files, [cleans](super::spelling) the values, drops empty ones, and passes the rest to the parser that clap derives.
+//! [`RawOptions::parse`] reads files, [trims](super::spelling) the values, drops empty ones, and passes the rest to the parser that clap derives.
 //!
 //! Rejected: typed values in the first step. Clap treats an empty variable as a value, cannot read a value from a file,
 //! and prints errors of several lines that repeat secrets.
 
+use std::any::TypeId;
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::ffi::{OsStr, OsString};
@@ -156,7 +157,7 @@ impl<T: Args> RawOptions<T> {
             }
         }
         let command = T::augment_args(Command::new("options").no_binary_name(true));
-        let mut command = command.mut_args(|argument| argument.env(Resettable::Reset));
+        let mut command = command.mut_args(|argument| in_any_letter_case(argument.env(Resettable::Reset)));
         let own = command.try_get_matches_from_mut(&flags)?;
         for name in unset {
             flags.extend(preset::default_of(preset.as_deref(), name, &own).map(|text| format!("--{name}={text}")));
@@ -186,8 +187,7 @@ impl<T: Args> RawOptions<T> {
                 Err(format!("{variable} and {variable}_FILE are both set; remove one"))
             }
             (None, Some(path)) => {
-                let path = input::flags::cleaned(path);
-                input::read_text(&path, FILE_BYTES_MAX).map_err(|problem| format!("{path:?} {problem}"))
+                input::read_text(path, FILE_BYTES_MAX).map_err(|problem| format!("{path:?} {problem}"))
             }
             (text, None) => Ok(text.unwrap_or_default().to_owned()),
         }
@@ -274,5 +274,15 @@ impl TypedValueParser for AnyText {
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
         if self.0.is_empty() { None } else { Some(Box::new(self.0.iter().cloned())) }
+    }
+}
+
+/// Templates write `True`, which clap's parser of Booleans refuses even with `ignore_case`.
+fn in_any_letter_case(argument: Arg) -> Arg {
+    let argument = argument.ignore_case(true);
+    if argument.get_value_parser().type_id() == TypeId::of::<bool>() {
+        argument.value_parser(super::parse::choice(&[("true", true), ("false", false)]))
+    } else {
+        argument
     }
 }

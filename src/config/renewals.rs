@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use recadero_core::clock::Clock;
+use recadero_core::process::clock::Clock;
 use recadero_core::security::renewal::Renewal;
 
 use super::{ConfigError, ServeOptions, Settings, options, servers};

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use recadero_amqp::AmqpUrl;
 use recadero_amqp::topology::Topology;
-use recadero_core::sensitive::Sensitive;
-use recadero_core::tls::{ClientIdentity, ServerTls};
+use recadero_core::security::sensitive::Sensitive;
+use recadero_core::security::tls::{ClientIdentity, ServerTls};
 use recadero_notify::smtp::SmtpRelay;
 use recadero_redis::{Access, Address, Encryption, EncryptionKey};
 

@@ -10,13 +10,13 @@ use crate::input::{flags, yaml};
 
 /// Parses and validates the value.
 pub fn parse(text: &str) -> Result<Arc<CustomSignature>, String> {
-    let text = flags::cleaned(text);
+    let text = flags::trimmed(text)?;
     if !text.contains(':') {
-        let preset = choice(&text, PRESETS, |name| name).and_then(CustomSignature::preset);
+        let preset = choice(text, PRESETS, |name| name).and_then(CustomSignature::preset);
         let expected = || format!("one of {}, or a description such as {{header: X-Signature}}", PRESETS.join(", "));
-        return preset.map(Arc::new).ok_or_else(|| invalid(&text, expected()));
+        return preset.map(Arc::new).ok_or_else(|| invalid(text, expected()));
     }
-    let description = yaml::Document::parse(&text).and_then(|document| document.read());
+    let description = yaml::Document::parse(text).and_then(|document| document.read());
     CustomSignature::new(description.map_err(|mistake| mistake.to_string())?).map(Arc::new)
 }
 
@@ -30,7 +30,7 @@ mod tests {
         let json = r#"{"header":"Stripe-Signature","signed":"{time}.{body}","hash":"sha256","encoding":"hex","key":"text",
             "format":"t={time},v1={signature}","separator":","}"#;
         let stripe = CustomSignature::preset("stripe").map(Arc::new).expect("a preset");
-        for text in [yaml, json, "\"Stripe\""] {
+        for text in [yaml, json, "Stripe"] {
             assert_eq!(parse(text).as_ref(), Ok(&stripe), "{text}");
         }
     }

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use recadero_amqp::topology::Topology;
+use recadero_core::events::message::WORKSPACE_HEADER;
 use recadero_core::events::sources::{Format, Mapping, Origin, Origins, Property, Source, Sources};
 use recadero_core::ids::{EVENT_TYPE_RULE, EventType, WORKSPACE_RULE, WorkspaceId};
 use recadero_core::json::{POINTER_BYTES_MAX, Pointer};
-use recadero_core::message::WORKSPACE_HEADER;
 use recadero_core::parsing::input::json;
 use recadero_core::parsing::input::mistake::Mistake;
 use recadero_core::parsing::input::typed::{choice, clean};

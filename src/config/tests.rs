@@ -81,7 +81,7 @@ fn durations_and_sizes_have_units() {
 fn the_defaults_are_the_default_policy() {
     let settings = with(&[]).expect("valid");
     // A program that sets the limits of a `Policy` gets no more than those.
-    assert_eq!(settings.policy, Policy { backlog_borrow: true, ..Policy::default() });
+    assert_eq!(settings.policy, Policy::default());
     assert_eq!(settings.roles, Roles { router: true, deliverer: true, api: true, notifier: true });
     assert_eq!((settings.store.partitions, settings.store.durability), (64, Durability::Auto));
     assert_eq!((settings.egress.guard.allow_http, settings.egress.guard.allow_ports), (false, None));

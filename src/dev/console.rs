@@ -2,7 +2,7 @@
 
 use recadero_api::console::demo::{CaughtEmail, Demo, Receiver};
 use recadero_core::ids::{EndpointId, WorkspaceId};
-use recadero_core::sensitive::Sensitive;
+use recadero_core::security::sensitive::Sensitive;
 
 use super::emails::EmailCapture;
 use super::receivers::{Behaviour, Receivers};

@@ -12,26 +12,23 @@ use anyhow::{Context, bail};
 use async_trait::async_trait;
 use axum::Router;
 use ipnet::IpNet;
-use recadero_api::library::Api;
-use recadero_api::serve;
-use recadero_api::serve::{TrustedProxies, listen, serve};
-use recadero_core::clock::Clock;
+use recadero_api::serve::{self, TrustedProxies, listen, serve};
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::parsing::text::escape_invisible;
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::Notice;
-use recadero_core::sensitive::Sensitive;
+use recadero_core::security::sensitive::Sensitive;
 use recadero_memory::broker::LocalBroker;
 use recadero_memory::store::MemoryStore;
 use recadero_notify::mail::EmailWriter;
 use recadero_notify::{NotificationChannel, SendFailure, SendResult};
 use recadero_telemetry::event_schemas::SchemaChecks;
 use recadero_telemetry::health::{Health, ops_routes};
-use recadero_telemetry::log;
-use recadero_telemetry::log::LogSink;
+use recadero_telemetry::log::{self, LogSink};
 use recadero_telemetry::metrics::Metrics;
 
 use super::{DEFAULT_ADDRESS, Options, PARTITIONS, archive_in_memory, archive_policy};
-use crate::cli::serve::{api, app_options, components, email_writer, listen_at, startup};
+use crate::cli::serve::{api_parts, app_options, components, email_writer, listen_at, startup};
 use crate::command::stop_on_signals;
 use crate::config::{ConfigError, ServeOptions, Settings};
 use crate::{app, cli, public_port};
@@ -46,7 +43,7 @@ const FAST: [(&str, &str); 3] = [("timeout", "500ms"), ("retry-delays", "1s,2s,3
 const GRACE: Duration = Duration::from_secs(1);
 
 /// Runs the service until a signal stops it.
-pub fn run(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
+pub fn run(options: &Options) -> anyhow::Result<()> {
     let raw = with_defaults(options);
     let mut settings = raw.check()?;
     let has_own_token = options.serve.taken().is_set("admin-tokens");
@@ -62,7 +59,7 @@ pub fn run(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<()> 
     startup::apply_descriptor_limit(&mut settings);
     startup::warn_of_mistakes(&raw);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-    let result = runtime.block_on(run_service(options, &raw, settings, has_own_token, explorer));
+    let result = runtime.block_on(run_service(options, &raw, settings, has_own_token));
     // Dropping the runtime would wait for a blocked name lookup.
     runtime.shutdown_background();
     result
@@ -101,7 +98,6 @@ async fn run_service(
     raw: &ServeOptions,
     mut settings: Settings,
     has_own_token: bool,
-    explorer: Router<Arc<Api>>,
 ) -> anyhow::Result<()> {
     let stop = stop_on_signals()?;
     let listener = listen_at(settings.http_addr, "http-addr").await?;
@@ -125,9 +121,9 @@ async fn run_service(
     let mut components =
         components(raw, &settings, store.clone(), broker.clone(), broker.clone(), Telemetry::new(sinks))?;
     components.mail = Some(Arc::new(EmailPrinter(email_writer(&settings, store))));
-    let api = api(&settings, &components, broker);
-    let archive = archive_in_memory(&api);
-    let routes = public_port::routes_with_archive(api, explorer, Some(archive.clone()));
+    let (store, telemetry) = (components.store.clone(), components.telemetry.clone());
+    let archive = archive_in_memory(store, &settings.policy, settings.event_types.clone(), telemetry);
+    let routes = public_port::routes(api_parts(&settings, &components, broker, Some(archive.clone())));
 
     // Requests wait until the file is applied, so whoever gets a response finds its endpoints.
     let token = settings.admin_tokens.first().context("there is no admin token")?;
@@ -141,7 +137,7 @@ async fn run_service(
         tokio::spawn(serve(listener, ops_routes(metrics, health), serve::Options::default(), stop.clone(), GRACE));
     }
     print_introduction(address, (!has_own_token).then_some(token));
-    app::run_with_archive(app_options(&settings, "dev".to_owned()), components, Some(archive), stop).await;
+    app::run(app_options(&settings, "dev".to_owned()), components, Some(archive), stop).await;
     Ok(())
 }
 

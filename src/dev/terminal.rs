@@ -6,9 +6,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use recadero_core::attempts::attempt::Outcome;
-use recadero_core::clock::{Clock, TimeUnit, in_whole_unit, rfc3339};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
+use recadero_core::process::clock::{Clock, TimeUnit, in_whole_unit, rfc3339};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Store;
 use recadero_notify::mail::EmailBody;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
 use recadero_core::ids::{EventId, EventType, WorkspaceId};
-use recadero_core::publisher::{DEFAULT_EXCHANGE, OutgoingMessage, Publisher};
+use recadero_core::messaging::publisher::{DEFAULT_EXCHANGE, OutgoingMessage, Publisher};
 use recadero_memory::broker::LocalBroker;
 use tokio_util::sync::CancellationToken;
 

@@ -1,35 +1,41 @@
-//! Cleans the values of flags and variables.
+//! Parses the values of flags and variables.
 
 use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command};
-use recadero_core::clock::{Clock, HOUR_MS, millis, rfc3339};
 use recadero_core::ids::{EndpointId, WorkspaceId};
-use recadero_core::parsing::input::typed::{choice, clean, trim, unquoted};
+use recadero_core::parsing::input::typed::{clean, unquoted};
+use recadero_core::process::clock::{Clock, HOUR_MS, millis, rfc3339};
 use url::Url;
 
 use crate::command::UsageError;
 
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-/// A value without margins, invisible characters and the quotation marks around it. Not for secrets and free text.
-pub fn cleaned(text: &str) -> String {
-    let text = trim(text);
-    clean(unquoted(text).unwrap_or(text)).into_owned()
+/// Removes the white space around a value. Quotation marks around it and invisible characters are refused, because they would
+/// become part of a name or an address. The error does not repeat the value. Not for passwords and free text.
+pub fn trimmed(text: &str) -> Result<&str, &'static str> {
+    let text = text.trim();
+    if unquoted(text).is_some() {
+        return Err("is in quotation marks, which `docker --env-file` keeps; remove them");
+    }
+    if clean(text) != text {
+        return Err("has an invisible character; type it again");
+    }
+    Ok(text)
 }
 
-/// Gives a parser the cleaned value. If the parser has a list of values, letter case does not matter.
+/// Gives a parser the [`trimmed`] value.
 #[derive(Clone)]
-pub struct Cleaned<P>(pub P);
+pub struct Trimmed<P>(pub P);
 
-impl<P: TypedValueParser> TypedValueParser for Cleaned<P> {
+impl<P: TypedValueParser> TypedValueParser for Trimmed<P> {
     type Value = P::Value;
 
     fn parse_ref(&self, command: &Command, argument: Option<&Arg>, value: &OsStr) -> Result<P::Value, clap::Error> {
-        let Some(text) = value.to_str().map(cleaned) else { return self.0.parse_ref(command, argument, value) };
-        let named = choice(&text, self.possible_values().into_iter().flatten(), PossibleValue::get_name);
-        self.0.parse_ref(command, argument, named.as_ref().map_or(&*text, PossibleValue::get_name).as_ref())
+        let trim = |text: &str| trimmed(text).map(str::to_owned);
+        self.0.parse_ref(command, argument, trim.parse_ref(command, argument, value)?.as_ref())
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
@@ -55,7 +61,7 @@ impl TypedValueParser for Unrepeated {
 
 /// Parses the URL of a server.
 pub fn url(text: &str) -> Result<Url, &'static str> {
-    let url = Url::parse(&cleaned(text)).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    let url = Url::parse(trimmed(text)?).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     url.ok_or("expected a URL such as http://127.0.0.1:8080; begin it with http:// or https://")
 }
 
@@ -67,12 +73,12 @@ pub fn receiver_url(text: &str) -> Result<Url, &'static str> {
         Some(url::Host::Ipv6(address)) => address.is_loopback(),
         None => false,
     };
-    url(text).or_else(|problem| url(&format!("http://{}", cleaned(text))).ok().filter(is_local).ok_or(problem))
+    url(text).or_else(|problem| url(&format!("http://{}", text.trim())).ok().filter(is_local).ok_or(problem))
 }
 
 /// Parses an address to listen on.
 pub fn address(text: &str) -> Result<std::net::SocketAddr, &'static str> {
-    cleaned(text).parse().map_err(|_| "expected an IP address and port such as 127.0.0.1:8080")
+    trimmed(text)?.parse().map_err(|_| "expected an IP address and port such as 127.0.0.1:8080")
 }
 
 /// Parses the id of a workspace.
@@ -90,15 +96,15 @@ pub fn endpoint(text: &str) -> Result<EndpointId, &'static str> {
 
 /// Parses a time into Unix milliseconds. A duration stands for that long ago, and a day for its beginning in UTC.
 pub fn time(text: &str) -> Result<u64, String> {
-    let text = cleaned(text);
+    let text = trimmed(text)?;
     let now_ms = Clock::system().unix_ms();
     let age_ms = match text.to_ascii_lowercase().as_str() {
         "now" => Some(0),
         "today" => Some(now_ms % DAY_MS),
         "yesterday" => Some(now_ms % DAY_MS + DAY_MS),
-        _ => crate::config::parse_duration(&text).map(millis),
+        _ => humantime::parse_duration(text).ok().map(millis),
     };
-    recadero_api::request::time::parse(&text).or_else(|sentence| {
+    recadero_api::request::time::parse(text).or_else(|sentence| {
         let at_ms = age_ms.map(|age_ms| now_ms.saturating_sub(age_ms));
         at_ms.ok_or(format!("{sentence}, or as an age such as 24h, or as today or yesterday"))
     })
@@ -124,12 +130,16 @@ pub fn check_period(since_ms: Option<u64>, until_ms: Option<u64>) -> Result<(), 
 pub struct ApiToken(String);
 
 impl ApiToken {
-    /// Removes what cannot be part of a token. The error does not repeat it.
+    /// The error does not repeat the token.
     pub fn parse(text: &str) -> anyhow::Result<Self> {
-        let token = trim(trim(text).strip_prefix("Bearer ").unwrap_or(text));
+        let refuse = |problem: &str| UsageError {
+            option: "api-token",
+            problem: format!("the token (RECADERO_API_TOKEN) {problem}"),
+        };
+        let text = trimmed(text).map_err(refuse)?;
+        let token = text.strip_prefix("Bearer ").unwrap_or(text).trim_start();
         if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
-            let problem = "the token (RECADERO_API_TOKEN) is empty, or has a space or a character other than ASCII; copy it again";
-            anyhow::bail!(crate::command::UsageError { option: "api-token", problem: problem.to_owned() });
+            anyhow::bail!(refuse("is empty, or has a space or a character other than ASCII; copy it again"));
         }
         Ok(Self(token.to_owned()))
     }
@@ -142,15 +152,5 @@ impl ApiToken {
 
     pub fn as_str(&self) -> &str {
         &self.0
-    }
-
-    /// What to add to the error of a response with this status. A token may really have quotation marks.
-    pub fn advice(&self, status: u16) -> &'static str {
-        match unquoted(&self.0).filter(|_| status == 401) {
-            Some(_) => {
-                "; the token (RECADERO_API_TOKEN) is in quotation marks, which `docker --env-file` keeps: remove them"
-            }
-            None => "",
-        }
     }
 }

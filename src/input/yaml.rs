@@ -1,31 +1,34 @@
-//! Reads YAML, of which JSON is a part, so that text stays text.
+//! Reads YAML, of which JSON is a part, with serde-saphyr. An error has the line and the field, and never a value.
 //!
-//! A value without quotes is what its field needs: `id: 007` is text. Where any value may stand, it is a number only if JSON
-//! would write it so, and `NO` is Norway. An error has the line and the field, and never a value.
-//!
-//! Forms like `.5` and `1_000` are numbers too, and only `true` and `false` are Booleans. Anchors and merge keys work.
-//! A name, description or use in a folded block loses its final line break.
-//!
-//! Rejected: the deserializer of serde-saphyr, of which only the parser is used. It guesses types by the rules of YAML 1.1,
-//! rounds long numbers, and shows the lines around an error, with their passwords.
+//! A value without quotes is what its field needs: `id: 007` is text. Where any value may stand, serde-saphyr would take `007`
+//! and `+47` for numbers, and `NO` for false. They are ids, telephone numbers and countries, so they get quotes first.
 
-mod scalar;
-mod syntax;
-mod tree;
-mod value;
+mod errors;
+mod outline;
+
+use std::borrow::Cow;
 
 use recadero_core::parsing::input::mistake::Mistake;
+use recadero_core::routing::conditions::PatternJson;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
+use serde_saphyr::granit_parser::{Event, ScalarStyle, Tag};
 
-use self::tree::Node;
-pub use self::value::PATTERN;
-use self::value::{IsIgnored, Value};
+use self::errors::QUOTE;
+use self::outline::{NAME_CHARS_MAX, Node, walk};
+
+/// How much aliases may add to a file, in bytes of text and in values. A few lines of them could otherwise fill the memory.
+const ALIAS_BYTES_MAX: usize = 256 << 20;
+const ALIAS_VALUES_MAX: usize = 4_000_000;
+
+/// Web pages and word processors indent with it.
+const NO_BREAK_SPACE: char = '\u{a0}';
 
 /// Writes a value so that it is read as it was. A block of text would lose empty lines at its end.
 pub fn write(value: &impl Serialize) -> anyhow::Result<String> {
     let yaml = serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false })?;
-    if syntax::with_plain_indentation(&yaml) == yaml && !yaml.contains(needs_escape) {
+    if with_plain_indentation(&yaml) == yaml && !yaml.contains(needs_escape) {
         return Ok(yaml);
     }
     // A customer's text begins with what looks like indentation, or needs an escape. JSON has every text in quotes.
@@ -44,71 +47,190 @@ fn needs_escape(character: char) -> bool {
     matches!(character, '\u{7f}'..='\u{9f}' | '\u{fffe}' | '\u{ffff}')
 }
 
-/// A parsed file.
-pub struct Document {
-    root: std::rc::Rc<Node>,
-    /// How much its aliases stand for.
-    pub alias_bytes: usize,
+/// A file with valid syntax.
+pub struct Document<'a> {
+    text: Cow<'a, str>,
+    /// Its document, with quotes around the values that would be misread.
+    quoted: String,
 }
 
-impl Document {
-    pub fn parse(text: &str) -> Result<Self, Mistake> {
-        tree::parse(text).map(|(root, alias_bytes)| Self { root, alias_bytes })
-    }
-
-    /// The number of entries in the list that a field at the top has.
-    pub fn count(&self, field: &str) -> usize {
-        match self.root.child(field).map(|node| &node.kind) {
-            Some(tree::Kind::List(entries)) => entries.len(),
-            _ => 0,
+impl<'a> Document<'a> {
+    pub fn parse(text: &'a str) -> Result<Self, Mistake> {
+        let text = with_plain_indentation(text);
+        let mut misread = Vec::new();
+        let document = walk(&text, |node| {
+            if loses_its_beginning(node.event) {
+                return Err(errors::at(node.place, &format!("has a value that begins with ! or &; {QUOTE}")));
+            }
+            if let Some(value) = node.plain()
+                && would_be_misread(value)
+                && text[node.start..].starts_with(value)
+            {
+                misread.push(node.start..node.start + value.len());
+            }
+            Ok(())
+        })?;
+        let mut quoted = String::with_capacity(text.len());
+        let mut copied = document.start;
+        for value in misread {
+            quoted += &format!("{}'{}'", &text[copied..value.start], &text[value.clone()]);
+            copied = value.end;
         }
+        quoted += &text[copied..document.end];
+        Ok(Self { text, quoted })
     }
 
     /// Reads the file into a type.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, Mistake> {
-        self.read_ignoring(|_, _| false)
+        self.read_with_others().map(|(value, _)| value)
     }
 
-    /// Like [`Document::read`], but some unknown fields are no mistakes. Their struct must not have `deny_unknown_fields`.
-    pub fn read_ignoring<T: DeserializeOwned>(&self, is_ignored: IsIgnored) -> Result<T, Mistake> {
-        serde_path_to_error::deserialize(Value { node: &self.root, key: "", is_ignored }).map_err(|error| Mistake {
-            place: error.inner().place,
-            ..Mistake::of_serde(error.path(), &error.inner().message)
-        })
+    /// Also returns the paths of the fields that a struct without `deny_unknown_fields` has ignored.
+    pub fn read_with_others<T: DeserializeOwned>(&self) -> Result<(T, Vec<String>), Mistake> {
+        let mut others = Vec::new();
+        let mut track = serde_path_to_error::Track::new();
+        let value = serde_saphyr::with_deserializer_from_str_with_options(&self.quoted, self.options(), |yaml| {
+            let tracked = serde_path_to_error::Deserializer::new(yaml, &mut track);
+            serde_ignored::deserialize(tracked, |path| others.push(outline::path_text(&path)))
+        });
+        let error = match value {
+            Ok(value) => return Ok((value, others)),
+            Err(error) => error,
+        };
+        let path = track.path();
+        if let serde_saphyr::Error::SerdeUnknownField { expected, .. } = &error {
+            return Err(self.unknown_field(&path.to_string(), expected));
+        }
+        let mistake = errors::of_value(&path, &error);
+        Err(Mistake { place: self.place_of(&path.to_string()), ..mistake })
     }
 
     /// A mistake in the field with this path, such as `workspaces[0].plan`. If the file lacks the field, the place is that of
     /// the nearest one around it.
     pub fn mistake(&self, field: String, sentence: String) -> Mistake {
-        let mut node = &*self.root;
-        for step in field.split(['.', '[']) {
-            let Some(child) = node.child(step.trim_end_matches(']')) else { break };
-            node = child;
+        Mistake { place: self.place_of(&field), field, sentence }
+    }
+
+    /// The mistake of a field that is none of the `known` ones. In `{password:a,b}`, the names are parts of a password, so a
+    /// name is only repeated if it is a word and has a value.
+    pub fn unknown_field(&self, field: &str, known: &[&str]) -> Mistake {
+        let names = self.places(|node| node.is_name && node.path() == field);
+        let values = self.places(|node| !node.is_name && !node.is_empty() && node.path() == field);
+        let place = names.first().copied().or_else(|| self.place_of(field));
+        let name = field.rsplit('.').next().unwrap_or_default();
+        let is_word = |text: &str| text.chars().all(|c| c.is_alphanumeric() || "._-[]".contains(c));
+        if is_word(field) && !values.is_empty() {
+            return Mistake { place, ..Mistake::of_unknown_field(field, name, known) };
         }
-        Mistake { place: Some(node.place), field, sentence }
+        let sentence = "has an unknown field at this place; write a space after each colon, and put text with a comma in \
+                        single quotes";
+        Mistake { field: String::new(), place, sentence: sentence.to_owned() }
     }
 
     /// The lines on which a comment follows a value without quotes, in or below a field with one of these names. `#` may
-    /// have been meant as part of that value. `text` is what was parsed.
-    pub fn commented_values(&self, text: &str, names: &[&str]) -> Vec<usize> {
-        let lines: Vec<_> = if text.contains('#') { text.lines().collect() } else { return Vec::new() };
-        let (mut found, mut unvisited) = (std::collections::BTreeSet::new(), vec![(&*self.root, false)]);
-        while let Some((node, is_named)) = unvisited.pop() {
-            match &node.kind {
-                tree::Kind::Fields(fields) => {
-                    unvisited.extend(fields.iter().map(|it| (&*it.value, is_named || names.contains(&&*it.name))));
-                }
-                tree::Kind::List(entries) => unvisited.extend(entries.iter().map(|entry| (&**entry, is_named))),
-                tree::Kind::Plain(value) if is_named => {
-                    let line = lines.get(node.place.0 - 1).copied().unwrap_or_default();
-                    let mut before_comments = line.match_indices('#').map(|(at, _)| line[..at].trim_end());
-                    found.extend(before_comments.any(|before| before.ends_with(&**value)).then_some(node.place.0));
-                }
-                _ => {}
-            }
-        }
-        found.into_iter().collect()
+    /// have been meant as part of that value.
+    pub fn commented_values(&self, names: &[&str]) -> Vec<usize> {
+        let places = self.places(|node| {
+            let Some(value) = node.plain().filter(|_| !node.is_name && !node.is_empty()) else { return false };
+            let rest = self.text.get(node.start + value.len()..).unwrap_or_default();
+            rest.trim_start_matches([' ', '\t']).starts_with('#') && names.iter().any(|name| node.is_below(name))
+        });
+        places.into_iter().map(|(line, _)| line).collect()
     }
+
+    /// The place of the first number below a field with this name that would lose digits.
+    pub fn rounded_number(&self, name: &str) -> Option<(usize, usize)> {
+        let is_rounded = |value: &str| PatternJson::parse(value).is_ok_and(|json| json.to_value().is_string());
+        let places = self.places(|node| {
+            let number = node.plain().filter(|value| !node.is_name && node.is_below(name) && is_json_number(value));
+            number.is_some_and(is_rounded)
+        });
+        places.first().copied()
+    }
+
+    fn place_of(&self, field: &str) -> Option<(usize, usize)> {
+        let is_around = |path: &str| {
+            let rest = field.strip_prefix(path);
+            path.is_empty() || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+        };
+        // A value comes after those around it.
+        self.places(|node| !node.is_name && is_around(&node.path())).pop()
+    }
+
+    fn places(&self, is_wanted: impl Fn(&Node<'_>) -> bool) -> Vec<(usize, usize)> {
+        let mut places = Vec::new();
+        let walked = walk(&self.text, |node| {
+            places.extend(is_wanted(node).then_some(node.place));
+            Ok(())
+        });
+        walked.expect("the text was parsed before");
+        places
+    }
+
+    /// The size of a file has a limit of its own, so only aliases need one here.
+    fn options(&self) -> serde_saphyr::Options {
+        serde_saphyr::options! {
+            with_snippet: false,
+            emit_comments: false,
+            alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: ALIAS_VALUES_MAX },
+            budget: serde_saphyr::budget! {
+                max_total_scalar_bytes: self.quoted.len() + ALIAS_BYTES_MAX,
+                simple_key_max_lookahead: NAME_CHARS_MAX,
+                max_events: usize::MAX,
+                max_nodes: usize::MAX,
+                max_aliases: usize::MAX,
+                max_anchors: usize::MAX,
+                max_merge_keys: usize::MAX,
+                enforce_alias_anchor_ratio: false,
+            },
+        }
+    }
+}
+
+/// Whether the beginning of a value, such as a password, was taken for a tag or an anchor.
+fn loses_its_beginning(event: &Event<'_>) -> bool {
+    let Event::Scalar(value, style, anchor, tag) = event else { return false };
+    let is_empty = *style == ScalarStyle::Plain && ["", "~"].contains(&&**value);
+    tag.as_deref().map(Tag::core_suffix) == Some(None) || *anchor != 0 && is_empty
+}
+
+/// Whether a value without quotes looks like a Boolean or a number, but is text in JSON. Nobody means text by `.5` or `1_000`.
+fn would_be_misread(value: &str) -> bool {
+    // serde-saphyr ignores no-break spaces and the like around a number.
+    if value.trim() != value {
+        return !value.contains('\'');
+    }
+    if ["y", "yes", "n", "no", "on", "off"].iter().any(|word| word.eq_ignore_ascii_case(value)) {
+        return true;
+    }
+    let is_like_number = value.starts_with(|c: char| c.is_ascii_digit() || "+-.".contains(c))
+        && value.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c));
+    if !is_like_number {
+        return false;
+    }
+    let (whole, fraction) = value.trim_start_matches('-').split_once('.').unwrap_or((value, "0"));
+    let is_grouped = whole.split('_').skip(1).all(|group| group.len() == 3);
+    let whole = if whole.is_empty() { "0".to_owned() } else { whole.replace('_', "") };
+    let is_number = is_json_number(value) || is_grouped && is_json_number(&format!("{whole}.{fraction}"));
+    !is_number
+}
+
+fn is_json_number(text: &str) -> bool {
+    text.starts_with(|c: char| c == '-' || c.is_ascii_digit()) && serde_json::from_str::<&RawValue>(text).is_ok()
+}
+
+/// Replaces no-break spaces at the beginning of lines, and after the name of the field with which a line begins.
+fn with_plain_indentation(text: &str) -> Cow<'_, str> {
+    if !text.contains(NO_BREAK_SPACE) {
+        return Cow::Borrowed(text);
+    }
+    let line = |line: &str| {
+        let rest = line.trim_start_matches([' ', '-', NO_BREAK_SPACE]);
+        let after_name = rest.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || "._-".contains(c));
+        let rest = after_name.strip_prefix(':').map_or(rest, |value| value.trim_start_matches([' ', NO_BREAK_SPACE]));
+        line[..line.len() - rest.len()].replace(NO_BREAK_SPACE, " ") + rest
+    };
+    text.split_inclusive('\n').map(line).collect()
 }
 
 #[cfg(test)]

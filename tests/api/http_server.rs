@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::get;
-use recadero::api::serve;
-use recadero::observe::health::{Health, Roles, ops_routes};
-use recadero::observe::metrics::Metrics;
-use recadero::observe::telemetry::{Sink, TelemetryEvent};
+use recadero_api::serve;
 use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
+use recadero_core::process::roles::Roles;
+use recadero_telemetry::health::{Health, ops_routes};
+use recadero_telemetry::metrics::Metrics;
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -188,7 +189,7 @@ async fn cookies_are_secure_if_a_trusted_proxy_reports_https() {
             proxies: serve::TrustedProxies::new(vec![proxy.parse::<IpAddr>().unwrap().into()]),
             ..serve::Options::default()
         };
-        let address = serve_routes(recadero::public_port::routes(Arc::clone(&api), Router::new()), options).await;
+        let address = serve_routes(recadero::public_port::routes(api.clone()), options).await;
         let headers = "X-Forwarded-Proto: https\r\nContent-Type: application/x-www-form-urlencoded\r\n";
         let signed_in = send_request(address, "POST", "/console/sign-in", headers, &format!("token={TOKEN}")).await;
         assert_eq!(signed_in.status, 303, "{signed_in:?}");

@@ -1,13 +1,12 @@
 //! Publishing events over HTTP, and rejected messages.
 
 use bytes::Bytes;
-use recadero::consume::Broker;
-use recadero::message::{Message, Tag};
-use recadero::publisher::{OutgoingMessage, Publisher};
 use recadero_core::events::event::RejectReason;
+use recadero_core::events::message::{FieldValue, Message, Tag};
 use recadero_core::ids::{EventId, EventType, WorkspaceId};
-use recadero_core::message::FieldValue;
-use recadero_core::rejects::REJECTED_AT_HEADER;
+use recadero_core::messaging::broker::Broker;
+use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
+use recadero_core::messaging::rejects::REJECTED_AT_HEADER;
 use serde_json::{Value, json};
 
 use crate::service::{EVENT_BYTES_MAX, EXCHANGE, Service, StoreKind};
@@ -31,7 +30,7 @@ async fn consume_all(service: &Service) -> Vec<Message> {
     if ready == 0 {
         return Vec::new();
     }
-    let mut subscription = service.broker.subscribe(0, 1000).await.unwrap();
+    let mut subscription = service.broker.subscribe(0, 1000, None).await.unwrap();
     let messages = subscription.next(1000).await.unwrap();
     subscription.ack(Tag(u64::MAX)).await.unwrap();
     messages

@@ -7,21 +7,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use recadero::api::{AdminTokens, Api, WorkspaceTokens, serve};
-use recadero::archive::Archive;
-use recadero::clock::{Clock, TimeSource};
-use recadero::consume::local::LocalBroker;
-use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
-use recadero::sensitive::Sensitive;
-use recadero::store::Store;
-use recadero::store::append::{Append, Part, ReservedPermits};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, Token};
-use recadero::store::memory::MemoryStore;
-use recadero::store::records::AttemptRow;
-use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
-use recadero::webhook::client_certificate::CertificateProblem;
-use recadero::webhook::guard::Guard;
-use recadero::webhook::{Request, Sender};
+use recadero_api::Parts;
+use recadero_api::{AdminTokens, WorkspaceTokens, serve};
+use recadero_archive::Archive;
 use recadero_core::attempts::attempt::{
     AttemptResult, ConnectTimes, FailureReason, FinishedAttempt, Outcome, Postponed,
 };
@@ -29,7 +17,21 @@ use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
+use recadero_core::process::clock::{Clock, TimeSource};
+use recadero_core::security::sensitive::Sensitive;
 use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::store::Store;
+use recadero_core::store::append::{Append, Part, ReservedPermits};
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, Token};
+use recadero_core::store::records::AttemptRow;
+use recadero_core::store::short_forms::{ShortAppend, ShortForms};
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::guard::Guard;
+use recadero_core::webhook::{Request, Sender};
+use recadero_memory::broker::LocalBroker;
+use recadero_memory::store::MemoryStore;
+use recadero_redis::{Access, Durability, Encryption, Options, RedisStore};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -121,7 +123,7 @@ impl Sender for Receivers {
 
 pub struct Service {
     pub address: SocketAddr,
-    pub api: Arc<Api>,
+    pub api: Parts,
     pub broker: LocalBroker,
     pub receivers: Arc<Receivers>,
     /// Stops at the end of the test.
@@ -191,8 +193,9 @@ impl Service {
         let broker = LocalBroker::new(EXCHANGE);
         let ok = AttemptResult::Response { status: 200, excerpt: "thanks".to_owned() };
         let receivers = Arc::new(Receivers { requests: Mutex::default(), answer: Mutex::new(ok) });
-        let api = Arc::new(Api {
+        let api = Parts {
             store: Arc::clone(&store),
+            archive: None,
             sender: receivers.clone(),
             publisher: Arc::new(broker.clone()),
             rejected_messages: Arc::new(broker.clone()),
@@ -208,15 +211,15 @@ impl Service {
             demo: None,
             clock,
             telemetry: Telemetry::new([Arc::new(seen.clone()) as Arc<dyn Sink>]),
-        });
+        };
         let stop = CancellationToken::new();
-        let (address, serving) = listen(Arc::clone(&api), None, &stop).await;
+        let (address, serving) = listen(api.clone(), None, &stop).await;
         Self { address, api, broker, receivers, server, store, seen, stop, serving, time }
     }
 
     /// Serves the API with an archive from now on.
     pub async fn serve_with(&mut self, archive: Arc<Archive>) {
-        (self.address, self.serving) = listen(Arc::clone(&self.api), Some(archive), &self.stop).await;
+        (self.address, self.serving) = listen(self.api.clone(), Some(archive), &self.stop).await;
     }
 
     /// The URL of the store's Redis.
@@ -230,32 +233,21 @@ impl Service {
     }
 
     /// Serves another replica on the same store, with the settings of `change`, and returns its address.
-    pub async fn replica(&self, change: impl FnOnce(&mut Api)) -> SocketAddr {
+    pub async fn replica(&self, change: impl FnOnce(&mut Parts)) -> SocketAddr {
         listen(self.another_api(change), None, &self.stop).await.0
     }
 
     /// The API of another replica on the same store, which is not served yet.
-    pub fn another_api(&self, change: impl FnOnce(&mut Api)) -> Arc<Api> {
-        let mut api = Api {
-            store: Arc::clone(&self.store),
-            sender: Arc::clone(&self.api.sender),
-            publisher: Arc::clone(&self.api.publisher),
-            rejected_messages: Arc::clone(&self.api.rejected_messages),
-            exchange: self.api.exchange.clone(),
-            policy: self.api.policy.clone(),
-            event_types: self.api.event_types.clone(),
-            event_bytes_max: EVENT_BYTES_MAX,
-            guard: self.api.guard.clone(),
-            admin_tokens: admin_tokens(&[OTHER_TOKEN, TOKEN]),
-            tokens: token_keys(&[TOKEN_KEY]),
-            public_url: self.api.public_url.clone(),
-            console: Arc::clone(&self.api.console),
-            demo: None,
-            clock: self.api.clock.clone(),
-            telemetry: Telemetry::default(),
-        };
+    pub fn another_api(&self, change: impl FnOnce(&mut Parts)) -> Parts {
+        let (admin_tokens, tokens) = (admin_tokens(&[OTHER_TOKEN, TOKEN]), token_keys(&[TOKEN_KEY]));
+        let mut api = Parts { admin_tokens, tokens, telemetry: Telemetry::default(), ..self.api.clone() };
         change(&mut api);
-        Arc::new(api)
+        api
+    }
+
+    /// The service layer of another replica on the same store.
+    pub fn layer(&self) -> recadero_api::Service {
+        recadero_api::Service::new(self.api.clone())
     }
 
     /// Advances the clock.
@@ -349,7 +341,8 @@ impl Service {
             part: Part::WHOLE,
             is_excluded_by_plan: false,
         };
-        let appended = self.store.open_appender().await.unwrap().append(&[item], ReservedPermits::NONE).await.unwrap();
+        let appended =
+            self.store.open_appender().await.unwrap().append_plainly(&[item], ReservedPermits::NONE).await.unwrap();
         assert_eq!(appended.outcomes.len(), 1);
     }
 
@@ -386,7 +379,7 @@ impl Service {
         failing_status: u16,
     ) {
         let request = ClaimRequest::new(lane.clone(), Token(7), None);
-        let claimed = self.store.claim(&[request]).await.unwrap();
+        let claimed = self.store.claim_uncached(&[request]).await.unwrap();
         let Claim::Leased(lease) = &claimed[0] else { panic!("{claimed:?}") };
         let commit = Commit {
             wants_next: false,
@@ -436,14 +429,10 @@ pub fn token_keys(keys: &[&str]) -> WorkspaceTokens {
 }
 
 /// Serves an API on a free port.
-async fn listen(
-    api: Arc<Api>,
-    archive: Option<Arc<Archive>>,
-    stop: &CancellationToken,
-) -> (SocketAddr, JoinHandle<()>) {
+async fn listen(api: Parts, archive: Option<Arc<Archive>>, stop: &CancellationToken) -> (SocketAddr, JoinHandle<()>) {
     let listener = serve::listen("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let address = listener.local_addr().unwrap();
-    let routes = recadero::public_port::routes_with_archive(api, axum::Router::new(), archive);
+    let routes = recadero::public_port::routes(Parts { archive: archive.map(|archive| archive as _), ..api });
     let (options, grace) = (serve::Options::default(), Duration::from_secs(60));
     (address, tokio::spawn(serve::serve(listener, routes, options, stop.clone(), grace)))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use recadero::webhook::sign::Secret;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -13,13 +13,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::HeaderMap;
-use recadero::clock::Clock;
-use recadero::deliver::send::{HttpOptions, HttpSender};
-use recadero::dns::system::SystemLookup;
-use recadero::webhook::guard::Guard;
-use recadero::webhook::{Request, Sender as _};
 use recadero_core::attempts::attempt::{Postponed, Shortage};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::Clock;
+use recadero_core::settings::success::SuccessRule;
+use recadero_core::webhook::guard::Guard;
+use recadero_core::webhook::{Request, Sender as _};
+use recadero_sender::dns::system::SystemLookup;
+use recadero_sender::{HttpOptions, HttpSender};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
@@ -50,13 +51,26 @@ fn set_limit(descriptors: u64) {
 fn sender(descriptors: u64, clock: &Clock) -> HttpSender {
     set_limit(descriptors);
     let guard = Guard { allow_http: true, allow_nets: vec!["127.0.0.1/32".parse().unwrap()], allow_ports: None };
-    let options = HttpOptions { timeout: Duration::from_secs(30), extra_roots: None, egress_proxy: None };
+    let options = HttpOptions {
+        timeout: Duration::from_secs(30),
+        extra_roots: None,
+        renewal_of_roots: Default::default(),
+        egress_proxy: None,
+    };
     HttpSender::new(&options, Arc::new(guard), Arc::new(SystemLookup::default()), clock.clone()).unwrap()
 }
 
 fn request(workspace: &str, url: &str, begin_by: Duration) -> Request {
     let (workspace, url) = (WorkspaceId::trusted(workspace), Arc::new(url.parse().unwrap()));
-    Request { workspace, begin_by, url, body: Bytes::from_static(b"{}"), headers: HeaderMap::new(), tokens: None }
+    Request {
+        workspace,
+        begin_by,
+        url,
+        body: Bytes::from_static(b"{}"),
+        headers: HeaderMap::new(),
+        tokens: None,
+        success: SuccessRule::Exactly200,
+    }
 }
 
 async fn deliver(sender: &HttpSender, workspace: &str, receiver: &Receiver) {

@@ -4,11 +4,11 @@
 
 use lapin::BasicProperties;
 use lapin::protocol::basic::{gen_properties, parse_properties};
-use recadero::consume::amqp::testing::{as_published, split};
-use recadero::consume::amqp::to_amqp;
-use recadero::message::{Message, READER_HEADERS, UNREADABLE_HEADER};
-use recadero::rejects::{OMITTED_HEADER, REPAIRED_HEADER, id, restore};
+use recadero_amqp::testing::{as_published, split};
+use recadero_amqp::to_amqp;
 use recadero_core::events::event::RejectReason;
+use recadero_core::events::message::{Message, READER_HEADERS, UNREADABLE_HEADER};
+use recadero_core::messaging::rejects::{OMITTED_HEADER, REPAIRED_HEADER, id, restore};
 
 use crate::amqp_bytes::{FRAME_BYTES_MAX, RawMessage, frame, short};
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hmac::{Hmac, Mac};
-use recadero::api::WorkspaceTokens;
-use recadero::api::scopes::Scopes;
-use recadero::sensitive::Sensitive;
+use recadero_api::WorkspaceTokens;
+use recadero_api::access::scopes::Scopes;
+use recadero_core::security::sensitive::Sensitive;
 use sha2::Sha256;
 
 /// The corpus has tokens signed with each of these keys, and with one that is no longer configured.

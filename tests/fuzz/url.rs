@@ -4,7 +4,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use http::Uri;
-use recadero::webhook::guard::{Guard, URL_BYTES_MAX, UrlProblem};
+use recadero_core::webhook::guard::{Guard, URL_BYTES_MAX, UrlProblem};
 use url::{Host, Url};
 
 /// An accepted URL has a name or an address. The others are variants of [`UrlProblem`].

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::Policy;
+use recadero_redis::{Access, Durability, Encryption, Options, RedisStore};
 use serde_json::{Value, json};
 
 use crate::faults::installation::{Installation, metric, set_plan};
@@ -48,7 +49,7 @@ impl DelivererFixture {
             encryption: Encryption::default(),
             access: Access::default(),
         };
-        let store = RedisStore::open(options, Telemetry::default()).await.unwrap();
+        let store = RedisStore::open(options, Renewal::default(), Telemetry::default()).await.unwrap();
         Self { process, store: StoreFixture::with_store(Arc::new(store), Policy::default()).await, _broker: broker }
     }
 

@@ -1,11 +1,11 @@
 //! Values that several fixtures share.
 
-use recadero::store::lease::Lease;
-use recadero::store::notice_addresses::NoticeAddress;
-use recadero::store::records::{AttemptRow, Config, Workspace};
 use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::credentials::signing::{Secrets, SignedBy};
+use recadero_core::store::lease::Lease;
+use recadero_core::store::notice_addresses::NoticeAddress;
+use recadero_core::store::records::{AttemptRow, Config, Workspace};
 
 /// The record of a workspace on this plan.
 pub fn workspace_on(plan: &str) -> Workspace {

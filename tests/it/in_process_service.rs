@@ -2,6 +2,8 @@
 //!
 //! Router, deliverer and notifier are real. They use the memory store, the local broker and scripted receivers.
 
+use recadero_core::store::short_forms::ShortForms;
+use recadero_delivery::egress::Egress;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -9,21 +11,21 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use recadero::app::{self, Components};
-use recadero::clock::{Clock, TimeSource};
-use recadero::consume::local::LocalBroker;
-use recadero::consume::router::WHOLE_LANES_MAX;
-use recadero::observe::telemetry::Telemetry;
-use recadero::publisher::{OutgoingMessage, Publisher};
-use recadero::store::AdminStore;
-use recadero::store::memory::MemoryStore;
-use recadero::store::records::{Config, PutResult};
-use recadero::webhook::client_certificate::CertificateProblem;
-use recadero::webhook::{Request, Sender};
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::{Clock, TimeSource};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::AdminStore;
+use recadero_core::store::records::{Config, PutResult};
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::{Request, Sender};
+use recadero_intake::router::WHOLE_LANES_MAX;
+use recadero_memory::broker::LocalBroker;
+use recadero_memory::store::MemoryStore;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -173,7 +175,7 @@ impl InProcessService {
             publisher: Arc::new(self.broker.clone()),
             mail: None,
             notice_urls: Vec::new(),
-            sender: self.receivers.clone(),
+            egress: Egress::new(self.receivers.clone(), Arc::new(self.store.clone()), self.clock.clone(), &self.policy),
             clock: self.clock.clone(),
             telemetry: Telemetry::default(),
         };
@@ -193,7 +195,7 @@ impl InProcessService {
             grace: Duration::from_secs(20),
             seed: [self.stops.len() as u8; 32],
         };
-        tokio::spawn(app::run(options, components, stop.clone()));
+        tokio::spawn(app::run(options, components, None, stop.clone()));
         self.stops.push(stop);
     }
 

@@ -11,9 +11,10 @@ import json
 import os
 import re
 import unittest
+from pathlib import Path
 
 from project import TOP
-from releases import ENCRYPTION, QUOTA_LIMIT, Broker, Installation, copy_of_archive, finish, observe, run
+from releases import ENCRYPTION, QUOTA_LIMIT, Broker, Installation, copy_of_archive, finish, observe, run, shortened
 from servers import BINARY, free_port
 from stores import Client, Clock, Cluster, Proxy, Sentinel, Store, read_lines, wait_for
 
@@ -273,41 +274,25 @@ class FirstReleaseWithEqualHashTagsOnACluster(FromFormat1, unittest.TestCase):
     dump, store, is_long = FIRST_WITH_1024_PARTITIONS, Cluster, True
 
 
-class SecondReleaseBeforeMigrate(Promises, unittest.TestCase):
-    dump, migrations, final_format = SECOND, [], 3
+class SecondRelease(Promises, unittest.TestCase):
+    dump, store = SECOND, Cluster
 
 
-class SecondReleaseAfterMigrate(Promises, unittest.TestCase):
+class SecondReleaseEncrypted(Promises, unittest.TestCase):
     dump = SECOND_ENCRYPTED
 
 
-class SecondReleaseEncryptedBeforeMigrate(Promises, unittest.TestCase):
-    dump, migrations, final_format, is_long = SECOND_ENCRYPTED, [], 3, True
+class ThirdRelease(Promises, unittest.TestCase):
+    dump = THIRD
 
 
-class SecondReleaseMigratedWhileItIsServed(Promises, unittest.TestCase):
-    dump, store, migrations, migrates_meanwhile = SECOND, Cluster, [], True
-
-
-class ThirdReleaseBeforeMigrate(Promises, unittest.TestCase):
-    dump, migrations, final_format = THIRD, [], 4
-
-
-class ThirdReleaseAfterMigrate(Promises, unittest.TestCase):
+class ThirdReleaseEncrypted(Promises, unittest.TestCase):
     """The dump still lists a process that was killed."""
 
     dump = THIRD_ENCRYPTED
 
 
-class ThirdReleaseMigratedWhileItIsServed(Promises, unittest.TestCase):
-    dump, store, migrations, migrates_meanwhile, is_long = THIRD, Cluster, [], True, True
-
-
 class FourthRelease(Promises, unittest.TestCase):
-    dump, migrations, final_format = FOURTH, [], 5
-
-
-class FourthReleaseMigrated(Promises, unittest.TestCase):
     dump = FOURTH
 
 
@@ -327,7 +312,7 @@ class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
 
 
 class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
-    dump, migrations, final_format = FIFTH_WITH_ARCHIVE, [], 6
+    dump = FIFTH_WITH_ARCHIVE
     known_differences = [
         OWN_VERSION,
         ADVICE_FOR_410,
@@ -338,17 +323,25 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
 
 
 class SixthReleaseWithItsArchive(FourthReleaseWithItsArchive):
-    dump, migrations, final_format = SIXTH_WITH_ARCHIVE, [], 7
+    dump = SIXTH_WITH_ARCHIVE
     known_differences = [OWN_VERSION, ADVICE_FOR_410, UNTIL_THE_REQUEST]
 
 
 class SeventhReleaseWithItsArchive(SixthReleaseWithItsArchive):
-    dump, final_format = SEVENTH_WITH_ARCHIVE, 8
+    dump = SEVENTH_WITH_ARCHIVE
 
 
 class EighthReleaseWithItsArchive(SeventhReleaseWithItsArchive):
     dump = EIGHTH_WITH_ARCHIVE
     known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
+
+
+class EighthReleaseBeforeMigrate(EighthReleaseWithItsArchive):
+    migrations, final_format = [], 8
+
+
+class EighthReleaseMigratedWhileItIsServed(EighthReleaseWithItsArchive):
+    store, migrations, migrates_meanwhile = Cluster, [], True
 
 
 class OnADump(unittest.TestCase):
@@ -396,9 +389,11 @@ class OnADump(unittest.TestCase):
 
 
 class Command(OnADump):
-    def test_serve_refuses_format_1_and_names_the_command(self):
-        self.load(FIRST)
-        self.assert_refused(["serve"], "recadero migrate", UNSUITABLE)
+    def test_older_formats_are_refused_with_the_name_of_the_command(self):
+        for dump in (FIRST, SECOND, THIRD, FOURTH):
+            self.load(dump)
+            for command in ("serve", "adopt"):
+                self.assert_refused([command], "recadero migrate", UNSUITABLE)
 
     def test_a_dry_run_changes_nothing_and_says_how_much_memory_is_needed(self):
         for dump in (SECOND, FIRST):
@@ -473,6 +468,61 @@ class Command(OnADump):
             self.assert_refused(["migrate"], "--no-old-processes")
             self.migrate("--no-old-processes")
             self.assertEqual(self.store.format(), NEWEST_FORMAT)
+
+
+class OldData(OnADump):
+    """What only the data of earlier releases has."""
+
+    def install(self, dump):
+        self.load(dump)
+        self.store.clock.set(dump.facts["at"])
+        self.settings = dump.settings | self.enterContext(copy_of_archive(dump.archive))
+        return self.enterContext(Installation(BINARY, self.store, Promises.broker, self.settings))
+
+    def command(self, *arguments):
+        return finish(run(BINARY, self.store, self.settings, *arguments))
+
+    def test_an_old_backup_is_restored_by_the_steps_of_the_manual(self):
+        site = self.install(SIXTH_WITH_ARCHIVE)
+        self.assertIn("recadero migrate", self.command("adopt", "--archive").stderr)
+        for arguments in (["migrate"], ["adopt", "--archive"], ["archive", "export"]):
+            done = self.command(*arguments)
+            self.assertEqual(done.returncode, 0, done)
+        # The time between the backup and its restore is a gap.
+        rows = [row for row in map(json.loads, done.stdout.splitlines()) if row["kind"] != "gap"]
+        self.assertEqual(differences(list(self.dump.observed["exported"].values()), shortened(rows)), [])
+        healthy = self.dump.facts["endpoints"]["healthy"]["path"]
+        waiting = self.dump.observed["answers"][healthy]["body"]["backlog"]["events"]
+        self.assertGreater(waiting, 0)
+        with site.serving("api,deliverer"):
+            site.wait_until_empty([healthy])
+        arrived = [headers["webhook-id"] for headers, _ in site.receiver.requests["healthy"]]
+        self.assertEqual(arrived, [one["id"] for one in self.dump.observed["deliveries"]["healthy"]][:waiting])
+
+    def test_files_without_indexes_are_searched_by_contact_and_outcome_before_and_after_a_merge(self):
+        site = self.install(FOURTH_WITH_ARCHIVE)
+        self.migrate()
+        endpoint = self.dump.facts["endpoints"]["dropping"]
+        rows = [row for row in self.dump.observed["exported"].values() if row["workspace"] == endpoint["workspace"]]
+        failed = [row for row in rows if row.get("outcome") == "failed" and row["endpoint"] in endpoint["path"]]
+        of_contact = [row for row in rows if '"contact": {"id": "contact-0"}' in json.dumps(row.get("payload"))]
+        searches = {
+            f"{endpoint['path']}/attempts?outcome=failed": failed,
+            f"/v1/workspaces/{endpoint['workspace']}/events?contact_id=contact-0": of_contact,
+        }
+        # By then only the archive has these rows.
+        self.store.clock.advance(9 * 24 * 3600)
+        folder = Path(self.settings["RECADERO_ARCHIVE_URL"].removeprefix("file://"))
+        files = []
+        for _ in range(2):
+            files.append(len(list(folder.rglob("*.rca"))))
+            with site.serving("api"):
+                for path, expected in searches.items():
+                    self.assertTrue(expected, path)
+                    found = site.api("GET", f"{path}&limit=500")["data"]
+                    self.assertEqual(*(sorted(row["event_id"] for row in side) for side in (found, expected)), path)
+            self.assertEqual(self.command("archive", "clean").returncode, 0)
+        self.assertLess(files[1], files[0])
 
 
 class Interruptions(OnADump):

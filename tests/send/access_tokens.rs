@@ -6,10 +6,11 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use recadero::clock::TimeSource;
-use recadero::webhook::access_tokens::AccessTokens;
 use recadero_core::attempts::attempt::{Postponed, Shortage};
 use recadero_core::credentials::receiver_auth::OAuth2Client;
+use recadero_core::process::clock::TimeSource;
+use recadero_core::settings::success::SuccessRule;
+use recadero_core::webhook::access_tokens::AccessTokens;
 
 use super::*;
 
@@ -67,6 +68,7 @@ fn request_with(tokens: &Arc<AccessTokens>, url: &str) -> Request {
         body: Bytes::from_static(b"{}"),
         headers: HeaderMap::new(),
         tokens: Some(tokens.clone()),
+        success: SuccessRule::Exactly200,
     }
 }
 

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use recadero::deliver::send::EgressProxy;
 use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt};
 use recadero_core::settings::success::SuccessRule;
+use recadero_core::webhook::Request;
 use recadero_core::webhook::Sender;
+use recadero_sender::EgressProxy;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::timeout;
@@ -256,7 +257,11 @@ async fn an_alternative_with_another_2xx_is_kept_unless_the_event_is_retried() {
         let sender = setup(&["127.0.0.2", "127.0.0.1"]).sender();
         for expected in statuses {
             let request = request_for("w", &format!("http://a.example:{port}"));
-            assert_eq!(status(&sender.send_under(request, success).await.unwrap()), Some(expected), "{success:?}");
+            assert_eq!(
+                status(&sender.send(Request { success, ..request }).await.unwrap()),
+                Some(expected),
+                "{success:?}"
+            );
         }
     }
 }

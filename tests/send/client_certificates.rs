@@ -5,12 +5,14 @@ use std::process::Command;
 
 use http_body_util::{BodyExt as _, Full};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use recadero::store::lease::{Lease, Pool, ReadAhead, Token};
-use recadero::store::queued_event::QueuedEvent;
-use recadero::webhook::client_certificate::check;
-use recadero::webhook::{PreparedEndpoints, Sender};
 use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EndpointId, EventId, EventType, LaneId};
+use recadero_core::settings::success::SuccessRule;
+use recadero_core::store::lease::{Lease, Pool, ReadAhead, Token};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::webhook::client_certificate::check;
+use recadero_core::webhook::{PreparedEndpoints, Sender};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::server::WebPkiClientVerifier;
@@ -82,6 +84,7 @@ async fn receiver(ca: &Ca, protocol: &[u8], version: &'static SupportedProtocolV
 
 async fn send(sender: &Arc<dyn Sender>, receiver: &Receiver, body_bytes: usize) -> FinishedAttempt {
     let request = Request {
+        success: SuccessRule::Exactly200,
         workspace: WorkspaceId::trusted("acme"),
         begin_by: Duration::MAX,
         url: Arc::new(receiver.https(HOST).parse().unwrap()),
@@ -184,7 +187,7 @@ async fn no_connection_is_used_for_another_endpoint_or_after_a_change() {
     let [one, two, new] = ["one", "two", "new"].map(|name| issue(&ca, name));
     for protocol in [HTTP_1, HTTP_2] {
         let (receiver, setup) = receiver(&ca, protocol, &rustls::version::TLS13).await;
-        let endpoints = PreparedEndpoints::new(Arc::new(setup.sender()));
+        let endpoints = PreparedEndpoints::new(Arc::new(setup.sender()), Arc::default(), Arc::new(EventTypes::new([])));
         let url = receiver.https(HOST);
         for (endpoint, version, certificate, connections) in [
             ("ep_1", 1, &one, 1),
@@ -195,7 +198,7 @@ async fn no_connection_is_used_for_another_endpoint_or_after_a_change() {
             ("ep_2", 1, &two, 3),
         ] {
             let lease = lease(endpoint, version, &url, certificate);
-            let attempted = endpoints.send(&lease, Duration::ZERO, Duration::MAX).await.unwrap();
+            let attempted = endpoints.send(&lease, None, Duration::ZERO, Duration::MAX).await.unwrap();
             assert_eq!(status(&attempted), Some(200), "{attempted:?}");
             assert_eq!(receiver.requests().last(), Some(&certificate.fingerprint));
             assert_eq!(receiver.counted(), connections, "{endpoint} {version}");

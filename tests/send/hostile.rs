@@ -5,10 +5,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero::deliver::send::HttpSender;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt};
 use recadero_core::failures::FailureCause;
 use recadero_core::settings::policy::Policy;
+use recadero_sender::HttpSender;
 use recadero_texts::{Explanation, Locale};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinSet;

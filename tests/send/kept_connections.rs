@@ -7,10 +7,10 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use recadero::clock::{Clock, TimeSource};
-use recadero::deliver::resolve::Lookup;
-use recadero::deliver::send::{EgressProxy, HttpSender};
-use recadero::webhook::{Request, Sender as _};
+use recadero_core::process::clock::{Clock, TimeSource};
+use recadero_core::webhook::{Request, Sender as _};
+use recadero_sender::resolve::Lookup;
+use recadero_sender::{EgressProxy, HttpSender};
 use socket2::{SockFilter, SockRef, Socket};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::{Barrier, Notify};

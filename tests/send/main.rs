@@ -29,14 +29,15 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue};
-use recadero::clock::Clock;
-use recadero::deliver::resolve::Lookup;
-use recadero::deliver::send::{EgressProxy, HttpOptions, HttpSender};
-use recadero::dns::system::SystemLookup;
-use recadero::webhook::guard::Guard;
-use recadero::webhook::{Request, Sender as _};
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Shortage};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::Clock;
+use recadero_core::settings::success::SuccessRule;
+use recadero_core::webhook::guard::Guard;
+use recadero_core::webhook::{Request, Sender as _};
+use recadero_sender::dns::system::SystemLookup;
+use recadero_sender::resolve::Lookup;
+use recadero_sender::{EgressProxy, HttpOptions, HttpSender};
 
 use receiver_fixture::{Receiver, Tls, answering, head_of, write};
 
@@ -61,7 +62,12 @@ struct Setup {
 
 impl Default for Setup {
     fn default() -> Self {
-        let options = HttpOptions { timeout: LONG_TIMEOUT, extra_roots: None, egress_proxy: None };
+        let options = HttpOptions {
+            timeout: LONG_TIMEOUT,
+            extra_roots: None,
+            renewal_of_roots: Default::default(),
+            egress_proxy: None,
+        };
         Self {
             options,
             allowed: vec!["127.0.0.1/32"],
@@ -108,7 +114,7 @@ fn request_for(workspace: &str, url: &str) -> Request {
     headers.insert("x-own", HeaderValue::from_static(CUSTOMERS_SECRET));
     let body = Bytes::from_static(b"{\"n\":1.0}");
     let workspace = WorkspaceId::trusted(workspace);
-    Request { workspace, begin_by: Duration::MAX, url, body, headers, tokens: None }
+    Request { workspace, begin_by: Duration::MAX, url, body, headers, tokens: None, success: SuccessRule::Exactly200 }
 }
 
 async fn post_for(workspace: &str, sender: &HttpSender, url: &str) -> FinishedAttempt {

@@ -9,8 +9,8 @@ use std::time::Duration;
 use hickory_resolver::proto::op::{Message, Query, ResponseCode};
 use hickory_resolver::proto::rr::rdata::CNAME;
 use hickory_resolver::proto::rr::{Name, RData, Record, RecordType};
-use recadero::dns::Dns;
 use recadero_core::attempts::attempt::{FailureReason, Shortage};
+use recadero_sender::dns::Dns;
 use tokio::net::UdpSocket;
 use tokio::task::{AbortHandle, JoinSet};
 

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use recadero::deliver::send::EgressProxy;
-use recadero::webhook::Sender as _;
 use recadero_core::attempts::egress::witnesses::{Origin, Witness};
 use recadero_core::attempts::egress::{Cause, Stage};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::webhook::Sender as _;
+use recadero_sender::EgressProxy;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 

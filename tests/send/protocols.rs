@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use recadero::deliver::send::EgressProxy;
-use recadero::webhook::custom_headers::CustomHeaders;
-use recadero::webhook::header_names;
-use recadero::webhook::headers::{self, HeaderInput, Traceparent};
-use recadero::webhook::sign::Secret;
-use recadero::webhook::{Request, Sender as _};
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason};
 use recadero_core::ids::{EventId, EventType, WorkspaceId};
+use recadero_core::settings::success::SuccessRule;
+use recadero_core::webhook::custom_headers::CustomHeaders;
+use recadero_core::webhook::headers::{self, HeaderInput, Traceparent};
+use recadero_core::webhook::sign::Secret;
+use recadero_core::webhook::{Request, Sender as _, header_names};
+use recadero_sender::EgressProxy;
 
 use super::receiver_fixture::{Receiver, Tls, answering};
 use super::{Setup, assert_failed, post, resolving_to, status};
@@ -102,6 +102,7 @@ fn complete(url: &str) -> Request {
         body: Bytes::from_static(BODY.as_bytes()),
         headers,
         tokens: None,
+        success: SuccessRule::Exactly200,
     }
 }
 

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::clock::{Clock, TimeSource};
-use recadero::deliver::resolve::Lookup;
-use recadero::deliver::send::{EgressProxy, HttpSender};
 use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt};
+use recadero_core::process::clock::{Clock, TimeSource};
+use recadero_sender::resolve::Lookup;
+use recadero_sender::{EgressProxy, HttpSender};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::Barrier;

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::clock::{Clock, TimeSource};
-use recadero::deliver::resolve::Lookup;
 use recadero_core::attempts::attempt::FailureReason;
+use recadero_core::process::clock::{Clock, TimeSource};
+use recadero_sender::resolve::Lookup;
 use tokio::io::AsyncReadExt as _;
 
 use super::receiver_fixture::{Receiver, Tls, answering};

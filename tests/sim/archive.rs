@@ -9,19 +9,20 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use object_store::ObjectStoreExt as _;
-use recadero::archive::{Archive, Exported, Parts, Selection, Storage};
-use recadero::clock::Clock;
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::QueryStore as _;
-use recadero::store::archive::Archive as _;
-use recadero::store::event_log::EventQuery;
-use recadero::store::journal::{
+use recadero_archive::{Archive, Exported, Parts, Selection, Storage};
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
+use recadero_core::settings::policy::Policy;
+use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents};
+use recadero_core::store::archive::Archive as _;
+use recadero_core::store::event_log::EventQuery;
+use recadero_core::store::journal::{
     ArchiveLink, ArchivedResend, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
 };
-use recadero::store::seek::Seek;
-use recadero::store::{Result, Store};
-use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{QueryStore as _, Result, Store};
 
 use crate::process::Process;
 use crate::simulation::Simulation;
@@ -37,8 +38,7 @@ const FOLLOW_EVERY: Duration = Duration::from_secs(4);
 
 /// The rules of a seed's archive. A quarter of the seeds have room for few records, and another quarter keep all events.
 pub fn policy(seed: u64) -> ArchivePolicy {
-    let mut policy = ArchivePolicy::default();
-    policy.interval = Duration::from_secs(1 + seed % 7);
+    let mut policy = ArchivePolicy { interval: Duration::from_secs(1 + seed % 7), ..ArchivePolicy::default() };
     if seed % 4 == 3 {
         policy.buffer_bytes = 4 << 10;
     }
@@ -59,7 +59,19 @@ impl Simulation {
     fn archive(&self, storage: Storage, store: Arc<dyn Store>, clock: Clock, seed: u64) -> Archive {
         let (policy, limits) = (self.policy.archive.unwrap(), self.policy.limits.clone());
         let (partitions, telemetry) = (self.partitions, Telemetry::default());
-        Archive::new(Parts { storage, store, partitions, policy, limits, cipher: None, clock, telemetry, seed })
+        Archive::new(Parts {
+            storage,
+            store,
+            partitions,
+            policy,
+            limits,
+            event_types: EventTypes::new([]),
+            plans: Policy::default().plans,
+            cipher: None,
+            clock,
+            telemetry,
+            seed,
+        })
     }
 
     fn archive_without_faults(&self) -> Archive {
@@ -153,7 +165,7 @@ impl Simulation {
     }
 
     async fn trace_states(&self, archive: &Archive) {
-        for workspace in self.store.memory.workspaces(Seek::First, None, usize::MAX).await.unwrap() {
+        for workspace in self.store.memory.workspaces(Seek::First, None, usize::MAX).await.unwrap().found {
             let query = EventQuery { limit: 500, ..EventQuery::default() };
             for logged in archive.logged_events(&workspace, &query).await.unwrap().events {
                 for delivery in logged.deliveries {
@@ -223,17 +235,13 @@ impl JournalStore for Connection {
         self.process.call(self.memory().read_journal(partition)).await
     }
 
-    async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
-        self.process.call(self.memory().read_journal_from(partition, first)).await
-    }
-
-    async fn read_journal_for(
+    async fn read_journal_slice(
         &self,
         partition: Partition,
         first: Option<u64>,
-        workspaces: &BTreeSet<WorkspaceId>,
+        only: Option<&BTreeSet<WorkspaceId>>,
     ) -> Result<JournalSlice> {
-        self.process.call(self.memory().read_journal_for(partition, first, workspaces)).await
+        self.process.call(self.memory().read_journal_slice(partition, first, only)).await
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {

@@ -4,13 +4,14 @@
 //! subscription becomes the active one. A paused process misses heartbeats and so loses its connection.
 
 use std::collections::VecDeque;
+use std::num::NonZeroU16;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use async_trait::async_trait;
-use recadero::consume::{Broker, Subscription};
-use recadero::message::{FieldValue, Message, Properties, Tag};
-use recadero::publisher::{BrokerError, OUTCOMES, OutgoingMessage, Publisher};
-use recadero::rejects::REJECTED;
+use recadero_core::events::message::{FieldValue, Message, Properties, Tag};
+use recadero_core::messaging::broker::{Broker, Subscription};
+use recadero_core::messaging::publisher::{BrokerError, OUTCOMES, OutgoingMessage, Publisher};
+use recadero_core::messaging::rejects::REJECTED;
 use tokio::sync::Notify;
 
 use crate::process::{LostReply, Process};
@@ -131,7 +132,12 @@ impl Broker for Connection {
         Ok(())
     }
 
-    async fn subscribe(&self, _: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
+    async fn subscribe(
+        &self,
+        _: usize,
+        prefetch: u16,
+        _: Option<NonZeroU16>,
+    ) -> Result<Box<dyn Subscription>, BrokerError> {
         self.process.step().await;
         let mut queue = self.shared.queue();
         queue.last_id += 1;

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use recadero::testing::Bug;
+use recadero_core::testing::Bug;
 
 use crate::mutations::ALL_BUGS;
 
@@ -345,9 +345,9 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::PostponedAsFailure,
         file: "crates/delivery/src/worker.rs",
-        correct: "context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await?",
+        correct: "context.endpoints.send(lease, batch.as_ref(), signed_at, begin_by).await?",
         wrong: "use recadero_core::attempts::attempt::{AttemptResult, FailureReason};
-                let sent = context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await;
+                let sent = context.endpoints.send(lease, batch.as_ref(), signed_at, begin_by).await;
                 sent.unwrap_or_else(|Postponed(shortage)| {
                     let (reason, detail) = (FailureReason::Timeout, shortage.as_str().to_owned());
                     FinishedAttempt::new(AttemptResult::Failed { reason, detail }, Duration::ZERO)

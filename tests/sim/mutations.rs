@@ -1,7 +1,7 @@
 //! Shows that the simulation finds bugs: each of the deliberate [`bugs`] must violate an invariant in a seed or
 //! scenario that is known for it, or in one of two thousand other seeds.
 
-use recadero::testing::{self, Bug};
+use recadero_core::testing::{self, Bug};
 
 use crate::check::{Invariant, Violation};
 use crate::receivers::Behaviour;

@@ -3,26 +3,27 @@
 //!
 //! [`replay`]: crate::replay
 
+use recadero_core::store::short_forms::ShortForms;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use recadero::store::append::{Append, AppendOptions, Appended, Appender, ReservedPermits};
-use recadero::store::erasure::{ErasedData, ErasurePosition};
-use recadero::store::hand_over::HandoverRequest;
-use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Lease, Postponement, Token};
-use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
-use recadero::store::moves::MoveStep;
-use recadero::store::outbox::{LeasedNotice, NoticeResult};
-use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
-use recadero::store::restore::RestoreRequest;
-use recadero::store::seek::Seek;
-use recadero::store::{Result, Store};
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
+use recadero_core::store::append::{Append, AppendOptions, Appended, Appender, ReservedPermits};
+use recadero_core::store::erasure::{ErasedData, ErasurePosition};
+use recadero_core::store::hand_over::HandoverRequest;
+use recadero_core::store::lease::{ClaimRequest, Commit, Due, DueQuery, Lease, Postponement, Token};
+use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
+use recadero_core::store::moves::MoveStep;
+use recadero_core::store::outbox::{LeasedNotice, NoticeResult};
+use recadero_core::store::records::{Config, ResendFrom, Unblock, Workspace};
+use recadero_core::store::restore::RestoreRequest;
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{Result, Store};
 
 use crate::trace::Trace;
 
@@ -117,14 +118,14 @@ impl OpLog {
 /// Applies an operation and returns the reply as text.
 pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> String {
     match op {
-        Op::Append(events, permits, options) => format_appended(&appender.append_with(events, *permits, options).await),
+        Op::Append(events, permits, options) => format_appended(&appender.append(events, *permits, options).await),
         Op::Due(queries) => format_due(&store.due(queries).await),
-        Op::Claim(requests) => format_reply(&store.claim(requests).await),
+        Op::Claim(requests) => format_reply(&store.claim_uncached(requests).await),
         Op::Renew(lease, timeout) => format_reply(&store.renew(lease, *timeout).await),
         Op::LeaseFollowers(lease, limits) => format_reply(&store.lease_followers(lease, *limits).await),
         Op::Commit(commits) => format_reply(&store.commit(commits).await),
         Op::Postpone(leases, how) => format_reply(&store.postpone(leases, *how).await),
-        Op::GiveBack(lane, token) => format_reply(&store.give_back(lane, *token).await),
+        Op::GiveBack(lane, token) => format_reply(&store.give_back_one(lane, *token).await),
         Op::Maintain(partition) => format_maintenance_step(&maintain(store, *partition).await),
         Op::MoveBacklog(workspace, endpoint, limit) => {
             format_move(&store.move_backlog(workspace, endpoint, *limit).await)
@@ -141,7 +142,9 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         }
         Op::DeleteWorkspace(workspace) => format_reply(&store.delete_workspace(workspace).await),
         Op::DeleteEndpoint(workspace, endpoint) => format_reply(&store.delete_endpoint(workspace, endpoint).await),
-        Op::Enable(workspace, endpoint, discard) => format_reply(&store.enable(workspace, endpoint, *discard).await),
+        Op::Enable(workspace, endpoint, discard) => {
+            format_reply(&store.enable_fully(workspace, endpoint, *discard).await)
+        }
         Op::Restore(workspace, endpoint, request) => format_reply(&store.restore(workspace, endpoint, *request).await),
         Op::HandOver(workspace, endpoint, request) => {
             format_reply(&store.hand_over(workspace, endpoint, *request).await)

@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use rand::rngs::SmallRng;
 use rand::{Rng, RngExt as _, SeedableRng as _};
-use recadero::clock::{Clock, TimeSource};
-use recadero::store::{Result, StoreError};
+use recadero_core::process::clock::{Clock, TimeSource};
+use recadero_core::store::{Result, StoreError};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;

@@ -9,12 +9,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::webhook::client_certificate::CertificateProblem;
-use recadero::webhook::{Request, Sender};
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage};
 use recadero_core::attempts::egress::witnesses::Witness;
 use recadero_core::attempts::egress::{Reach, Stage};
 use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::{Request, Sender};
 use serde_json::Value;
 use tokio::time::Instant;
 

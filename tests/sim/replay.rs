@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use recadero::clock::{Clock, TimeSource};
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::AppendStore;
-use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
-use recadero::testing::{self, Bug};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::{Clock, TimeSource};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::AppendStore;
+use recadero_core::testing::{self, Bug};
+use recadero_redis::{Access, Durability, Encryption, Options, RedisStore};
 
 use crate::op_log::{LoggedOp, apply};
 use crate::rig::redis::Redis;

@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use object_store::memory::InMemory;
 use recadero::app::{self, Components};
-use recadero::clock::Clock;
-use recadero::consume::router::WHOLE_LANES_MAX;
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::memory::MemoryStore;
 use recadero_core::attempts::egress::Fault;
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{Limits, OnExhausted, Policy, Quota, QuotaScope};
+use recadero_delivery::egress::Egress;
+use recadero_intake::router::WHOLE_LANES_MAX;
+use recadero_memory::store::MemoryStore;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -180,13 +181,15 @@ impl Simulation {
 
     fn start_service(&self, process: &Arc<Process>, slot: usize) -> JoinHandle<()> {
         let connection = Arc::new(self.broker.connection(process.clone()));
+        let store = Arc::new(self.store.connection(process.clone()));
+        let sender = Arc::new(self.receivers.client(process.clone()));
         let components = Components {
-            store: Arc::new(self.store.connection(process.clone())),
+            store: store.clone(),
             broker: connection.clone(),
             publisher: connection,
             mail: None,
             notice_urls: Vec::new(),
-            sender: Arc::new(self.receivers.client(process.clone())),
+            egress: Egress::new(sender, store, process.clock(), &self.policy),
             clock: process.clock(),
             telemetry: Telemetry::default(),
         };
@@ -209,7 +212,7 @@ impl Simulation {
             seed: process.service_seed(u8::try_from(slot).unwrap()),
         };
         let archive = self.archive_of(process, components.store.clone());
-        tokio::spawn(app::run_with_archive(options, components, archive, process.stop.clone()))
+        tokio::spawn(app::run(options, components, archive, process.stop.clone()))
     }
 
     fn process(&self, slot: usize) -> Arc<Process> {

@@ -11,41 +11,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::FutureExt as _;
-use recadero::store::append::{Append, AppendOptions, AppendOutcome, Appended, Appender, MemoryUsage, ReservedPermits};
-use recadero::store::audit::AuditRow;
-use recadero::store::condition_counts::{ConditionHour, EndpointCounts};
-use recadero::store::damage::Readable;
-use recadero::store::ephemeral::EphemeralKey;
-use recadero::store::erasure::{ErasurePosition, ErasureStep};
-use recadero::store::hand_over::{HandoverRequest, HandoverStep};
-use recadero::store::history::{EventState, History, LogReach, PastEvent};
-use recadero::store::journal::{Erased, JournalStore, Marked};
-use recadero::store::lease::{
-    CachedConfig, Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Postponement,
-    Token,
-};
-use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, PartitionStats};
-use recadero::store::memory::MemoryStore;
-use recadero::store::moves::MoveStep;
-use recadero::store::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};
-use recadero::store::notice_urls::{NoticeUrl, NoticeUrls};
-use recadero::store::outbox::{LeasedNotice, NoticeResult};
-use recadero::store::overview::Overview;
-use recadero::store::queue_place::LocatedEvent;
-use recadero::store::queued_event::QueuedEvent;
-use recadero::store::records::{
-    Attempt, AttemptRow, Config, DroppedEvent, DroppedSpan, Endpoint, HourStats, PutResult, QuotaUse, ResendFrom,
-    ResendResult, Switch, Switched, Unblock, UrlPart, Workspace,
-};
-use recadero::store::replays::{Replay, ResendableEvent, StoredCopy};
-use recadero::store::restore::{RestoreRequest, RestoreStep};
-use recadero::store::retrying_lane::RetryingLane;
-use recadero::store::search::{Found, Search};
-use recadero::store::seek::Seek;
-use recadero::store::{
-    AdminStore, AppendStore, AuditStore, EphemeralStore, ErasureStore, LeaseStore, MaintenanceStore, MembershipStore,
-    OutboxStore, QueryStore, ReplayStore, Result, StoreError,
-};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
@@ -59,10 +24,44 @@ use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::{Channel, DropReason};
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
-use recadero_core::store::append::DiskSync;
-use recadero_core::store::history::PastDrop;
-use recadero_core::store::records::Consequence;
+use recadero_core::store::append::{
+    Append, AppendOptions, AppendOutcome, Appended, Appender, DiskSync, MemoryUsage, ReservedPermits,
+};
+use recadero_core::store::audit::AuditRow;
+use recadero_core::store::condition_counts::{ConditionHour, EndpointCounts};
+use recadero_core::store::damage::Readable;
+use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::erasure::{ErasurePosition, ErasureStep};
+use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
+use recadero_core::store::history::{EventState, History, LogReach, PastDrop, PastEvent};
+use recadero_core::store::journal::{Erased, JournalStore, Marked};
+use recadero_core::store::lease::{
+    CachedConfig, Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Postponement,
+    Token,
+};
+use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, PartitionStats};
+use recadero_core::store::moves::MoveStep;
+use recadero_core::store::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};
+use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};
+use recadero_core::store::outbox::{LeasedNotice, NoticeResult};
+use recadero_core::store::overview::Overview;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::StatusChange;
+use recadero_core::store::records::{
+    Attempt, AttemptRow, Config, Consequence, DroppedEvent, DroppedSpan, Endpoint, HourStats, PutResult, QuotaUse,
+    ResendFrom, ResendResult, Unblock, UrlPart, Workspace,
+};
+use recadero_core::store::replays::{Replay, StoredCopy};
+use recadero_core::store::restore::{RestoreRequest, RestoreStep};
+use recadero_core::store::retrying_lane::RetryingLane;
 use recadero_core::store::scans::{Discard, Enabling, Lookup, Matches, Scope};
+use recadero_core::store::search::{Found, Search};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{
+    AdminStore, AppendStore, AuditStore, EphemeralStore, ErasureStore, LeaseStore, MaintenanceStore, MembershipStore,
+    OutboxStore, QueryStore, ReplayStore, Result, StoreError,
+};
+use recadero_memory::store::MemoryStore;
 use tokio::sync::mpsc;
 
 use crate::op_log::{self, ALL, Op, OpLog, format_reply};
@@ -231,7 +230,7 @@ impl SimStore {
         options: &AppendOptions,
     ) -> Result<Appended> {
         let dropped_before = self.dropped().await;
-        let reply = self.memory.append_with(&events, permits, options).await;
+        let reply = self.memory.append(&events, permits, options).await;
         for pre_lease in reply.iter().flat_map(|appended| &appended.pre_leases) {
             let endpoint = self.memory.endpoint(&pre_lease.lane.workspace, &pre_lease.lane.endpoint).await.unwrap();
             let config = endpoint.expect("a leased lane has an endpoint").config;
@@ -266,7 +265,7 @@ impl SimStore {
     }
 
     async fn claim(&self, process: &str, requests: Vec<ClaimRequest>) -> Result<Vec<Claim>> {
-        let reply = self.memory.claim(&requests).await;
+        let reply = self.memory.claim(&requests, &mut vec![None; requests.len()]).await;
         for claim in reply.iter().flatten() {
             if let Claim::Leased(lease) = claim {
                 self.trace_claim(process, lease);
@@ -435,7 +434,7 @@ impl SimStore {
     }
 
     async fn trace_logs(&self, partition: Partition) {
-        let mut workspaces = self.memory.workspaces(Seek::First, None, ALL).await.unwrap();
+        let mut workspaces = self.memory.workspaces(Seek::First, None, ALL).await.unwrap().found;
         workspaces.retain(|workspace| Partition::of(workspace, self.partitions) == partition);
         for workspace in workspaces {
             for Endpoint { id, .. } in self.memory.endpoints(&workspace).await.unwrap() {
@@ -466,7 +465,7 @@ impl SimStore {
         if !self.has_backlog_limits {
             return entries;
         }
-        for workspace in self.memory.workspaces(Seek::First, None, ALL).await.unwrap() {
+        for workspace in self.memory.workspaces(Seek::First, None, ALL).await.unwrap().found {
             for Endpoint { id, .. } in self.memory.endpoints(&workspace).await.unwrap() {
                 for PastEvent { seq, id: event, state, .. } in
                     self.memory.history(&workspace, &id, 0, ALL).await.unwrap().events
@@ -567,21 +566,12 @@ impl Connection {
 
 #[async_trait]
 impl Appender for Connection {
-    async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
-        self.append_with(events, permits, &AppendOptions::default()).await
-    }
-
     async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
         self.assert_one_group(workspaces.iter());
         self.process.call(self.memory().routings(workspaces)).await
     }
 
-    async fn append_with(
-        &self,
-        events: &[Append],
-        permits: ReservedPermits,
-        options: &AppendOptions,
-    ) -> Result<Appended> {
+    async fn append(&self, events: &[Append], permits: ReservedPermits, options: &AppendOptions) -> Result<Appended> {
         self.assert_one_group(events.iter().map(|event| &event.workspace));
         let (store, name, events) = (self.store.clone(), self.process.name.clone(), events.to_vec());
         let options = options.clone();
@@ -646,15 +636,11 @@ impl LeaseStore for Connection {
         reply
     }
 
-    async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
+    async fn claim(&self, requests: &[ClaimRequest], _: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
         self.assert_one_group(requests.iter().map(|request| &request.lane.workspace));
         let (store, name, requests) = (self.store.clone(), self.process.name.clone(), requests.to_vec());
         let effect = async move { store.claim(&name, requests).await };
         self.process.call_with_faults("claim", effect).await
-    }
-
-    async fn claim_cached(&self, requests: &[ClaimRequest], _: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
-        self.claim(requests).await
     }
 
     async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {
@@ -680,15 +666,11 @@ impl LeaseStore for Connection {
         self.process.call_with_faults("commit", effect).await
     }
 
-    async fn give_back(&self, lane: &LaneId, token: Token) -> Result<()> {
-        self.give_back_all(&[(lane.clone(), token)]).await
-    }
-
-    async fn give_back_all(&self, leases: &[(LaneId, Token)]) -> Result<()> {
+    async fn give_back(&self, leases: &[(LaneId, Token)]) -> Result<()> {
         self.assert_one_group(leases.iter().map(|(lane, _)| &lane.workspace));
         let (store, leases) = (self.store.clone(), leases.to_vec());
         let effect = async move {
-            let reply = store.memory.give_back_all(&leases).await;
+            let reply = store.memory.give_back(&leases).await;
             for (lane, token) in leases {
                 store.op_log.record(|| (Op::GiveBack(lane, token), format_reply(&reply)));
             }
@@ -888,10 +870,6 @@ impl AdminStore for Connection {
     async fn await_replicas(&self, workspace: Option<&WorkspaceId>) -> Result<()> {
         self.process.call(self.memory().await_replicas(workspace)).await
     }
-
-    async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
-        self.memory().put_workspace(workspace, record).await
-    }
     async fn put_workspace_if(
         &self,
         workspace: &WorkspaceId,
@@ -912,9 +890,6 @@ impl AdminStore for Connection {
     async fn delete_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<u64>> {
         self.memory().delete_endpoint(workspace, endpoint).await
     }
-    async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
-        self.memory().enable(workspace, endpoint, discard).await
-    }
     async fn restore(
         &self,
         workspace: &WorkspaceId,
@@ -922,9 +897,6 @@ impl AdminStore for Connection {
         request: RestoreRequest,
     ) -> Result<RestoreStep> {
         self.memory().restore(workspace, endpoint, request).await
-    }
-    async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
-        self.memory().disable(workspace, endpoint).await
     }
     async fn resend(
         &self,
@@ -954,21 +926,21 @@ impl AdminStore for Connection {
     ) -> Result<HandoverStep> {
         self.memory().hand_over(workspace, endpoint, request).await
     }
-    async fn enable_within(
+    async fn enable(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         discard: bool,
-        _time_max: Duration,
+        time_max: Duration,
     ) -> Result<Option<Enabling>> {
-        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
-        Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
+        self.memory().enable(workspace, endpoint, discard, time_max).await
+    }
+
+    async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<StatusChange>> {
+        self.memory().disable(workspace, endpoint).await
     }
     async fn discard(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId, _epoch: u64) -> Result<Option<Discard>> {
         Ok(None)
-    }
-    async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
-        self.memory().switch(workspace, endpoint, to).await
     }
     async fn record_test(
         &self,
@@ -985,17 +957,8 @@ impl QueryStore for Connection {
     async fn workspace(&self, workspace: &WorkspaceId) -> Result<Option<Workspace>> {
         self.memory().workspace(workspace).await
     }
-    async fn workspaces(&self, seek: Seek<&WorkspaceId>, query: Option<&str>, n: usize) -> Result<Vec<WorkspaceId>> {
-        self.memory().workspaces(seek, query, n).await
-    }
     async fn overview(&self, limit: usize) -> Result<Overview> {
         self.memory().overview(limit).await
-    }
-    async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
-        self.memory().find_endpoints(text, limit).await
-    }
-    async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>> {
-        self.memory().find_event(event).await
     }
     async fn token_generation(&self, workspace: &WorkspaceId) -> Result<u64> {
         self.memory().token_generation(workspace).await
@@ -1097,32 +1060,24 @@ impl QueryStore for Connection {
     ) -> Result<Vec<QueuedEvent>> {
         self.memory().kept_payloads(workspace, endpoint, limit).await
     }
-    async fn locate_event(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        id: &EventId,
-    ) -> Result<Option<LocatedEvent>> {
-        self.memory().locate_event(workspace, endpoint, id).await
-    }
-    async fn readable_workspaces(
+    async fn workspaces(
         &self,
         seek: Seek<&WorkspaceId>,
         query: Option<&str>,
         limit: usize,
     ) -> Result<Readable<Vec<WorkspaceId>>> {
-        self.memory().readable_workspaces(seek, query, limit).await
+        self.memory().workspaces(seek, query, limit).await
     }
-    async fn find_readable_endpoints(
+    async fn find_endpoints(
         &self,
         text: &str,
         url_part: UrlPart,
         limit: usize,
     ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
-        self.memory().find_readable_endpoints(text, url_part, limit).await
+        self.memory().find_endpoints(text, url_part, limit).await
     }
-    async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
-        self.memory().find_readable_event(event).await
+    async fn find_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
+        self.memory().find_event(event).await
     }
     async fn search(&self, search: &Search) -> Result<Found> {
         self.memory().search(search).await
@@ -1147,25 +1102,14 @@ impl QueryStore for Connection {
     async fn condition_hours(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<ConditionHour>> {
         self.memory().condition_hours(workspace, endpoint).await
     }
-    async fn waiting_seq(&self, workspace: &WorkspaceId, endpoint: &EndpointId, id: &EventId) -> Result<Option<u64>> {
-        self.memory().waiting_seq(workspace, endpoint, id).await
-    }
-    async fn waiting_seq_within(
+    async fn waiting_seq(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         id: &EventId,
         time_max: Duration,
     ) -> Result<Lookup<u64>> {
-        self.memory().waiting_seq_within(workspace, endpoint, id, time_max).await
-    }
-    async fn payload(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        id: &EventId,
-    ) -> Result<Option<QueuedEvent>> {
-        self.memory().payload(workspace, endpoint, id).await
+        self.memory().waiting_seq(workspace, endpoint, id, time_max).await
     }
 }
 
@@ -1180,17 +1124,6 @@ impl ReplayStore for Connection {
     async fn replaying(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>> {
         self.memory().replaying(partitions).await
     }
-    async fn resendable(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        after: u64,
-        limit: usize,
-    ) -> Result<Vec<ResendableEvent>> {
-        self.store
-            .refuse_if(|it| matches!(it, Damage::Replay { endpoint: number } if endpoint_id(number) == *endpoint))?;
-        self.memory().resendable(workspace, endpoint, after, limit).await
-    }
     async fn stored_copies(
         &self,
         workspace: &WorkspaceId,
@@ -1198,6 +1131,8 @@ impl ReplayStore for Connection {
         after: u64,
         limit: usize,
     ) -> Result<Vec<StoredCopy>> {
+        self.store
+            .refuse_if(|it| matches!(it, Damage::Replay { endpoint: number } if endpoint_id(number) == *endpoint))?;
         self.memory().stored_copies(workspace, endpoint, after, limit).await
     }
     async fn waiting_copies(

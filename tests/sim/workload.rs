@@ -2,27 +2,28 @@
 //!
 //! Each operation writes its trace event once it has taken effect.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use recadero::publisher::OutgoingMessage;
-use recadero::store::hand_over::{HandoverRequest, HandoverStep};
-use recadero::store::history::EventState;
-use recadero::store::records::{Config, DroppedEvent, Endpoint, ResendFrom, Unblock, Workspace};
-use recadero::store::replays::{Replay, ReplayFilter, ReplayState};
-use recadero::store::restore::{RestoreProgress, RestoreRequest};
-use recadero::store::retrying_lane::RetryingLane;
-use recadero::store::seek::Seek;
-use recadero::store::{AdminStore, QueryStore, ReplayStore};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::batch;
 use recadero_core::credentials::signing::Secrets;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::messaging::publisher::OutgoingMessage;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::routing::conditions::{Conditions, Pattern};
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace;
 use recadero_core::settings::policy::OnExhausted;
+use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
+use recadero_core::store::history::EventState;
+use recadero_core::store::records::{Config, DroppedEvent, Endpoint, ResendFrom, Unblock, Workspace};
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::restore::{RestoreProgress, RestoreRequest};
+use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{AdminStore, QueryStore, ReplayStore};
 
 use crate::op_log::{ALL, Op, format_reply};
 use crate::receivers::Behaviour;
@@ -377,7 +378,7 @@ impl Simulation {
             return;
         }
         let (workspace, id, named) = (known.workspace_id(), known.id.clone(), &waiting[choice % waiting.len()].1);
-        let Some(last_seq) = self.store.memory.waiting_seq(&workspace, &id, named).await.unwrap() else { return };
+        let Some(last_seq) = self.store.memory.find_waiting_seq(&workspace, &id, named).await.unwrap() else { return };
         let request = HandoverRequest { last_seq, limit: events_per_step };
         let (endpoint, after) = (|| id.to_string(), || named.to_string());
         for _ in 0..steps_max {

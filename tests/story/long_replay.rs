@@ -34,7 +34,7 @@ async fn one_confirmation_sends_the_events_from_before_the_archive_and_then_the_
     let path = shop.page("/replay");
     let list = shop.site.found(&path.replace("/replay", "/attempts")).await.unwrap();
     let button = hidden_fields(between(&list, "<form class=\"send-again", "</form>").next().unwrap());
-    let page = shop.site.ask(&path, button + "&include_discarded=1").await;
+    let page = shop.site.ask(&path, button.replace("exclude_discarded=1", "exclude_discarded=")).await;
     assert!(page.contains("Resend 6 events?"), "{page}");
     let form = hidden_fields(between(&page, "question\"", "</form>").next().unwrap());
     assert_eq!(shop.site.request("POST", &path, form).await.status(), 303);

@@ -304,7 +304,10 @@ impl Owner {
         let truth = self.truth();
         let list = self.site.found(&truth.page(list)).await.unwrap();
         let button = between(&list, "<form class=\"send-again", "</form>").next()?;
-        let fields = hidden_fields(button) + if includes_discarded { "&include_discarded=1" } else { "" };
+        let mut fields = hidden_fields(button);
+        if includes_discarded {
+            fields = fields.replace("exclude_discarded=1", "exclude_discarded=");
+        }
         let page = self.site.ask(&truth.page("/replay"), fields).await;
         let form = between(&page, "question\" method", "</form>").next();
         if let Some(named) = number_in(button) {

@@ -5,14 +5,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::notify::mail::EmailWriter;
-use recadero::notify::{NotificationChannel, SendFailure, SendResult};
-use recadero::store::Store;
-use recadero::webhook::client_certificate::CertificateProblem;
-use recadero::webhook::{Request, Sender};
 use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Postponed};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::reporting::notice::Notice;
+use recadero_core::store::Store;
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::{Request, Sender};
+use recadero_notify::mail::EmailWriter;
+use recadero_notify::{NotificationChannel, SendFailure, SendResult};
 use serde_json::{Value, json};
 
 use crate::checks::Received;

@@ -8,18 +8,19 @@ use std::time::{Duration, SystemTime};
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use http::{Request, Response};
-use recadero::api::{AdminTokens, Api, WorkspaceTokens, serve};
-use recadero::archive::{Archive, Parts, Storage};
-use recadero::clock::{Clock, TimeSource};
 use recadero::config::ServeOptions;
-use recadero::consume::local::LocalBroker;
-use recadero::consume::router::WHOLE_LANES_MAX;
-use recadero::notify::mail::EmailWriter;
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::Store;
-use recadero::store::memory::MemoryStore;
-use recadero::webhook::Sender;
 use recadero::{app, public_port};
+use recadero_api::{AdminTokens, WorkspaceTokens, serve};
+use recadero_archive::{Archive, Parts, Storage};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::{Clock, TimeSource};
+use recadero_core::store::Store;
+use recadero_core::webhook::Sender;
+use recadero_delivery::egress::Egress;
+use recadero_intake::router::WHOLE_LANES_MAX;
+use recadero_memory::broker::LocalBroker;
+use recadero_memory::store::MemoryStore;
+use recadero_notify::mail::EmailWriter;
 use serde_json::Value;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
@@ -74,7 +75,9 @@ impl Site {
             EmailWriter { store: store.clone(), policy: policy.clone(), public_url, platform: "Shop".to_owned() };
         let mailbox = Arc::new(Mailbox { writer, mails: Mutex::default() });
         let archive = policy.archive.map(|rules| {
-            let archive = Archive::new(Parts {
+            Arc::new(Archive::new(Parts {
+                event_types: settings.event_types.clone(),
+                plans: policy.plans.clone(),
                 storage: Storage::in_memory(),
                 store: store.clone(),
                 partitions: PARTITIONS,
@@ -84,10 +87,10 @@ impl Site {
                 clock: clock.clone(),
                 telemetry: Telemetry::default(),
                 seed: 0,
-            });
-            Arc::new(archive.with_routing(&settings.event_types, &policy.plans))
+            }))
         });
-        let api = Api {
+        let api = recadero_api::Parts {
+            archive: archive.clone().map(|archive| archive as _),
             store: store.clone(),
             sender: sender.clone(),
             publisher: broker.clone(),
@@ -105,14 +108,15 @@ impl Site {
             clock: clock.clone(),
             telemetry: Telemetry::default(),
         };
-        let routes = public_port::routes_with_archive(Arc::new(api), Router::new(), archive.clone());
+        let routes = public_port::routes(api);
+        let egress = Egress::new(sender, store.clone(), clock.clone(), &policy);
         let components = app::Components {
             store,
             broker: broker.clone(),
             publisher: broker,
             mail: Some(mailbox.clone()),
             notice_urls: Vec::new(),
-            sender,
+            egress,
             clock: clock.clone(),
             telemetry: Telemetry::default(),
         };
@@ -133,7 +137,7 @@ impl Site {
             seed: [0; 32],
         };
         let never = CancellationToken::new();
-        tokio::spawn(app::run_with_archive(options, components, archive, never.clone()));
+        tokio::spawn(app::run(options, components, archive, never.clone()));
         let listener = serve::listen(([127, 0, 0, 1], 0).into()).await.unwrap();
         let address = listener.local_addr().unwrap();
         tokio::spawn(serve::serve(listener, routes.clone(), serve::Options::default(), never, Duration::ZERO));

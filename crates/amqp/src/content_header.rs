@@ -10,8 +10,8 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::message::{FieldValue, Properties, READER_HEADERS, UNREADABLE_HEADER};
-use recadero_core::rejects::{OMITTED_HEADER, REPAIRED_HEADER};
+use recadero_core::events::message::{FieldValue, Properties, READER_HEADERS, UNREADABLE_HEADER};
+use recadero_core::messaging::rejects::{OMITTED_HEADER, REPAIRED_HEADER};
 
 /// Maximum number of bytes of a content header that are read. Publishers that use other protocols than AMQP 0-9-1 are
 /// not limited by the size of a frame.

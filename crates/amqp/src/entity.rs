@@ -7,7 +7,7 @@ use lapin::options::{
 };
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Connection, ExchangeKind};
-use recadero_core::publisher::BrokerError;
+use recadero_core::messaging::publisher::BrokerError;
 
 use crate::error::{AmqpError, Refusal, with_timeout};
 

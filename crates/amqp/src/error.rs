@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use lapin::ErrorKind;
 use lapin::protocol::{AMQPError, AMQPErrorKind, AMQPHardError, AMQPSoftError};
-use recadero_core::publisher::BrokerError;
+use recadero_core::messaging::publisher::BrokerError;
 use tokio::time::timeout;
 
 /// Time limit for opening a connection or channel, or for a declaration.

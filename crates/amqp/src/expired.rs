@@ -13,9 +13,9 @@
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use recadero_core::broker::RejectedQueue;
-use recadero_core::publisher::BrokerError;
-use recadero_core::rejects::{DEATH_EXPIRED, LIST_MAX, id, reason};
+use recadero_core::messaging::broker::RejectedQueue;
+use recadero_core::messaging::publisher::BrokerError;
+use recadero_core::messaging::rejects::{DEATH_EXPIRED, LIST_MAX, id, reason};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 

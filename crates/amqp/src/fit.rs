@@ -7,8 +7,8 @@
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use recadero_core::message::{CONTACT_HEADER, SOURCE_HEADER, WORKSPACE_HEADER};
-use recadero_core::rejects::{
+use recadero_core::events::message::{CONTACT_HEADER, SOURCE_HEADER, WORKSPACE_HEADER};
+use recadero_core::messaging::rejects::{
     DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED_AT_HEADER, REPAIRED_HEADER, USER_HEADER,
 };
 

@@ -18,8 +18,8 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use lapin::protocol::constants::{FRAME_BODY, FRAME_END, FRAME_HEADER, FRAME_HEARTBEAT, FRAME_METHOD};
-use recadero_core::message::{BODY_BYTES_HEADER, FieldValue, ID_HEADER, Message, Tag};
-use recadero_core::rejects::{EXCERPT_BYTES, IdHasher};
+use recadero_core::events::message::{BODY_BYTES_HEADER, FieldValue, ID_HEADER, Message, Tag};
+use recadero_core::messaging::rejects::{EXCERPT_BYTES, IdHasher};
 
 use crate::content_header;
 use crate::content_header::{ContentHeader, Fault, HEADER_BYTES_MAX, Input};

@@ -12,9 +12,9 @@ use std::time::Duration;
 
 use lapin::Acker;
 use lapin::options::BasicAckOptions;
-use recadero_core::message::Message;
-use recadero_core::publisher::BrokerError;
-use recadero_core::rejects::{LIST_MAX, REJECTED};
+use recadero_core::events::message::Message;
+use recadero_core::messaging::publisher::BrokerError;
+use recadero_core::messaging::rejects::{LIST_MAX, REJECTED};
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep, timeout};
 

@@ -17,8 +17,8 @@ use std::task::Waker;
 use bytes::Bytes;
 use futures_util::task::AtomicWaker;
 use parking_lot::Mutex;
-use recadero_core::message::{Message, Tag};
-use recadero_core::publisher::BrokerError;
+use recadero_core::events::message::{Message, Tag};
+use recadero_core::messaging::publisher::BrokerError;
 
 /// Maximum memory of the messages of a connection. It exceeds the largest event, so that other messages fit beside one.
 pub(super) const MEMORY_BYTES_MAX: usize = 20 << 20;

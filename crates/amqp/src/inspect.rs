@@ -20,10 +20,10 @@ use futures_util::future::join_all;
 use lapin::options::{BasicPublishOptions, ExchangeUnbindOptions};
 use lapin::types::FieldTable;
 use lapin::{BasicProperties, Connection};
+use recadero_core::messaging::publisher::{BrokerError, OUTCOMES};
+use recadero_core::messaging::rejects::REJECTED;
 use recadero_core::observe::finding::{Finding, Severity};
-use recadero_core::publisher::{BrokerError, OUTCOMES};
-use recadero_core::rejects::REJECTED;
-use recadero_core::roles::Roles;
+use recadero_core::process::roles::Roles;
 
 use crate::AmqpUrl;
 use crate::entity::{try_consuming, with_channel};

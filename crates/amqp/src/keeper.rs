@@ -11,16 +11,16 @@
 //! are not `mandatory`. With several queues, the loss of a queue or of its binding moves workspaces to other queues,
 //! where new events can overtake waiting ones.
 //!
-//! Rejected: publishing a probe. The platform's own queues would receive it, and routers of older releases reject it.
+//! Rejected: publishing a probe. The platform's own queues would receive it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use lapin::{Channel, Connection};
-use recadero_core::broker::TopologyStatus;
 use recadero_core::events::sources::Sources;
-use recadero_core::publisher::BrokerError;
+use recadero_core::messaging::broker::TopologyStatus;
+use recadero_core::messaging::publisher::BrokerError;
 use tokio::sync::Mutex;
 
 use crate::entity::{Entity, Presence};

@@ -58,10 +58,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use lapin::types::ShortString;
 use parking_lot::Mutex;
-use recadero_core::broker::{Broker, QueueDepth, RejectedQueue, Subscription, TopologyStatus};
 use recadero_core::events::sources::Sources;
-use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
-use recadero_core::rejects::REJECTED;
+use recadero_core::messaging::broker::{Broker, QueueDepth, RejectedQueue, Subscription, TopologyStatus};
+use recadero_core::messaging::publisher::{BrokerError, OutgoingMessage, Publisher};
+use recadero_core::messaging::rejects::REJECTED;
 use tokio::time::Instant;
 
 use self::expired::ExpiredMessages;
@@ -107,12 +107,8 @@ impl AmqpBroker {
     /// Creates a broker that connects on first use. On each new connection, and after an exchange or queue turned out
     /// to be missing, it declares the topology, or only checks it if `declare` is false (`RECADERO_DECLARE`). Rejected
     /// messages are sent through `publisher`.
-    pub fn new(url: &AmqpUrl, topology: Topology, declare: bool, publisher: Arc<AmqpPublisher>) -> Self {
-        Self::with_sources(url, topology, Sources::default(), declare, publisher)
-    }
-
-    /// Like [`AmqpBroker::new`]. The exchanges of the sources are bound together with the topology.
-    pub fn with_sources(
+    /// The exchanges of the sources are bound together with the topology.
+    pub fn new(
         url: &AmqpUrl,
         topology: Topology,
         sources: Sources,
@@ -193,17 +189,13 @@ impl Broker for AmqpBroker {
         self.link.connected().await.map(drop)
     }
 
-    async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
-        self.consume(queue, prefetch, None).await
-    }
-
-    async fn subscribe_with_priority(
+    async fn subscribe(
         &self,
         queue: usize,
         prefetch: u16,
-        priority: NonZeroU16,
+        priority: Option<NonZeroU16>,
     ) -> Result<Box<dyn Subscription>, BrokerError> {
-        self.consume(queue, prefetch, Some(priority)).await
+        self.consume(queue, prefetch, priority).await
     }
 
     async fn reject(&self, rejected: Vec<OutgoingMessage>) -> Result<(), BrokerError> {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
-use recadero_core::publisher::BrokerError;
+use recadero_core::messaging::publisher::BrokerError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 

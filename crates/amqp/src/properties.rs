@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, DecimalValue, FieldTable, ShortString};
-use recadero_core::message::{FieldValue, Properties};
-use recadero_core::publisher::BrokerError;
+use recadero_core::events::message::{FieldValue, Properties};
+use recadero_core::messaging::publisher::BrokerError;
 
 use crate::short_string;
 

@@ -11,8 +11,8 @@ use async_trait::async_trait;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::{Channel, Confirmation};
 use parking_lot::Mutex;
-use recadero_core::batching::fitting_prefix;
-use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
+use recadero_core::flow::batching::fitting_prefix;
+use recadero_core::messaging::publisher::{BrokerError, OutgoingMessage, Publisher};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use recadero_core::events::message::Message;
 use recadero_core::events::sources::Sources;
-use recadero_core::message::Message;
-use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
-use recadero_core::rejects::{
+use recadero_core::messaging::publisher::{BrokerError, OutgoingMessage, Publisher};
+use recadero_core::messaging::rejects::{
     RejectedMessages, ReplayError, ReplayFilter, ReplayResult, Summarize, Summary, id, restore,
 };
 use tokio::sync::Mutex;
@@ -41,14 +41,8 @@ pub struct AmqpRejectedMessages {
 
 impl AmqpRejectedMessages {
     /// Creates a reader that connects on first use. Replayed messages are sent through `publisher`.
-    pub fn new(url: &AmqpUrl, publisher: Arc<dyn Publisher>) -> Self {
-        Self { link: Link::new(url, "rejected"), publisher, sources: Sources::default(), exclusive: Mutex::default() }
-    }
-
-    /// Lets listings read the messages of these sources.
-    #[must_use]
-    pub fn with_sources(self, sources: Sources) -> Self {
-        Self { sources, ..self }
+    pub fn new(url: &AmqpUrl, publisher: Arc<dyn Publisher>, sources: Sources) -> Self {
+        Self { link: Link::new(url, "rejected"), publisher, sources, exclusive: Mutex::default() }
     }
 
     /// Closes the connection. The next operation opens a new one.

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use lapin::Connection;
 use recadero_core::events::sources::Sources;
-use recadero_core::publisher::BrokerError;
+use recadero_core::messaging::publisher::BrokerError;
 use tokio::time::Instant;
 
 use crate::error::{AmqpError, with_timeout};

@@ -12,8 +12,8 @@ use lapin::options::{ExchangeBindOptions, ExchangeDeclareOptions, ExchangeUnbind
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection, ExchangeKind};
 use recadero_core::events::sources::Sources;
+use recadero_core::messaging::publisher::BrokerError;
 use recadero_core::observe::finding::{Finding, Severity};
-use recadero_core::publisher::BrokerError;
 
 use crate::AmqpUrl;
 use crate::entity::with_channel;
@@ -26,7 +26,6 @@ const UNUSED_KEY: &str = "recadero.doctor";
 
 /// What became of the exchange of one or more sources.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct SourceStatus {
     /// The name of the exchange.
     pub exchange: String,

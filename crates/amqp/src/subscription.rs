@@ -8,9 +8,9 @@ use futures_util::future::try_join_all;
 use lapin::Acker;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicRejectOptions};
-use recadero_core::broker::Subscription;
-use recadero_core::message::{Message, Tag};
-use recadero_core::publisher::BrokerError;
+use recadero_core::events::message::{Message, Tag};
+use recadero_core::messaging::broker::Subscription;
+use recadero_core::messaging::publisher::BrokerError;
 
 use crate::consumer_channel::ConsumerChannel;
 use crate::error::{AmqpError, with_timeout};

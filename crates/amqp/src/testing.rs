@@ -4,8 +4,8 @@ use std::io;
 use std::task::Waker;
 
 use lapin::BasicProperties;
-use recadero_core::message::{Message, Properties};
-use recadero_core::publisher::BrokerError;
+use recadero_core::events::message::{Message, Properties};
+use recadero_core::messaging::publisher::BrokerError;
 
 use crate::fit::fit_headers;
 use crate::frames::Splitter;

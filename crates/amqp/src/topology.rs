@@ -23,9 +23,9 @@ use std::fmt;
 use lapin::options::{ExchangeDeleteOptions, QueueDeleteOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ExchangeKind};
-use recadero_core::message::WORKSPACE_HEADER;
-use recadero_core::publisher::{BrokerError, OUTCOMES};
-use recadero_core::rejects::REJECTED;
+use recadero_core::events::message::WORKSPACE_HEADER;
+use recadero_core::messaging::publisher::{BrokerError, OUTCOMES};
+use recadero_core::messaging::rejects::REJECTED;
 
 use crate::entity::{Entity, HASH_TYPE, Presence, with_channel};
 use crate::error::{AmqpError, Refusal};

@@ -8,8 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use lapin::uri::{AMQPAuthority, AMQPScheme, AMQPUri};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_core::security::renewal::Renewal;
-use recadero_core::tls;
-use recadero_core::tls::ServerTls;
+use recadero_core::security::tls::{self, ServerTls};
 
 /// Advice for a URL whose password is not percent-encoded.
 pub(crate) const ENCODE: &str = "encode `@`, `/`, `#` and `%` in the password (%40, %2F, %23 and %25)";
@@ -41,7 +40,6 @@ impl Eq for AmqpUrl {}
 
 impl AmqpUrl {
     /// Splits a list of URLs at the commas and line breaks in front of a scheme. A password can contain other commas.
-    #[doc(hidden)]
     pub fn split(mut text: &str) -> Vec<&str> {
         let begins_url = |rest: &str| ["amqp://", "amqps://"].iter().any(|it| rest.trim_start().starts_with(it));
         let mut urls = Vec::new();
@@ -54,7 +52,6 @@ impl AmqpUrl {
     }
 
     /// Lets new connections take their user, password and certificates from `renewal`.
-    #[doc(hidden)]
     #[must_use]
     pub fn renewing(self, renewal: Renewal<Self>) -> Self {
         Self { renewal, ..self }

@@ -2,6 +2,5 @@
 
 pub(crate) mod console_options;
 pub mod console_page;
-#[doc(hidden)]
 pub mod console_session;
 pub mod demo;

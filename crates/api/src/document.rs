@@ -2,4 +2,4 @@
 
 pub mod openapi;
 pub(crate) mod schemas;
-pub mod swagger_ui;
+mod swagger_ui;

@@ -35,7 +35,6 @@ pub mod forecast;
 pub mod health;
 pub mod import;
 pub mod lag;
-#[doc(hidden)]
 pub mod lost;
 pub mod matching;
 pub mod public_key;
@@ -151,7 +150,7 @@ pub async fn get(
     let lag = service.lag(&at.workspace, &endpoint, forecast).await;
     let discard = service.discard(&at.workspace, &endpoint).await?;
     let mut view = EndpointView::tagged(endpoint, &service, &caller);
-    view.body.lost = lost.map(|lost| lost::LostView::new(lost, service.can_exclude_discarded()));
+    view.body.lost = lost.map(lost::LostView::new);
     if let Some(discard) = discard {
         view.body.health.add_discard(discard);
     }
@@ -253,7 +252,7 @@ pub async fn enable(
         Some(backlog) => backlog,
         None => service.default_backlog(&at.workspace, &at.endpoint).await?,
     };
-    let enabled = service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await;
+    let enabled = service.enable_endpoint(&at.workspace, &at.endpoint, backlog).await;
     let enabled = enabled.map_err(|problem| problem.for_caller(&caller))?;
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
     let mut view = EndpointView::tagged(endpoint, &service, &caller);
@@ -373,7 +372,6 @@ impl Service {
                     Err(error) => return Err(error.into()),
                 }
             }
-            settings.require_format(self)?;
             // The URL of a channel was never challenged, and needs that as soon as it has another format.
             let is_unproven = endpoint.config.url != before.url || before.is_on_chat_host();
             if is_unproven && !before.unverified && new_url == NewUrl::Challenged {

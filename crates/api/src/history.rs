@@ -1,16 +1,11 @@
 //! What became of an endpoint's events, and sending them again. [`recadero_history`] answers, and these modules translate.
 
-#[doc(hidden)]
 pub mod attempts;
-#[doc(hidden)]
 pub mod dropped;
 pub(crate) mod event_log;
-#[doc(hidden)]
 pub mod event_search;
-#[doc(hidden)]
 pub mod events;
 pub(crate) mod queue;
-#[doc(hidden)]
 pub mod replays;
 pub(crate) mod sequence;
 pub(crate) mod stats;
@@ -23,7 +18,6 @@ use crate::serve::admit::{begin_scan, read_time_left, scan_time_left};
 
 impl Service {
     /// Reads a workspace's history, within the time of the current request. The caller checks who may see payloads.
-    #[doc(hidden)]
     pub fn history<'a>(&'a self, workspace: &'a WorkspaceId) -> Reader<'a> {
         let Self { policy, telemetry, .. } = self;
         let store = &*self.store;
@@ -33,7 +27,7 @@ impl Service {
         Reader::new(parts, workspace)
     }
 
-    /// Whether there is an archive that is neither off nor waits for the storage format.
+    /// Whether there is an archive that is not turned off.
     pub fn has_archive(&self) -> bool {
         self.archive.is_some() && self.store.journal().is_some()
     }

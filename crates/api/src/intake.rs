@@ -2,5 +2,4 @@
 
 pub(crate) mod event_types;
 pub(crate) mod publish;
-#[doc(hidden)]
 pub mod rejected;

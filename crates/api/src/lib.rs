@@ -26,25 +26,19 @@ use crate::setup::{sample, verify};
 use crate::workspace::{audit_log, erasure, notice_addresses, notices, workspaces};
 
 pub mod access;
+pub mod audit;
 pub mod console;
 pub mod document;
+pub mod endpoints;
 pub mod history;
 pub mod intake;
-pub mod library;
 mod platform;
+pub mod problem;
 pub mod request;
 pub mod serve;
 mod service;
 pub mod setup;
 pub mod workspace;
-
-// What the console and the public port need as well. It is not part of the library's interface.
-#[doc(hidden)]
-pub mod audit;
-#[doc(hidden)]
-pub mod endpoints;
-#[doc(hidden)]
-pub mod problem;
 
 pub use access::auth::{AdminTokens, Caller};
 pub use access::auth_rate_limiter::INVALID_TOKENS_MAX;
@@ -55,14 +49,14 @@ pub use access::tokens::{SignedGrant, WorkspaceTokens};
 pub use console::console_options::{AccentColor, ConsoleOptions, Spanish, Theme, Vocabulary};
 pub use endpoints::url_access::UrlAccess;
 pub use problem::{Code, Errors, Problem, ProblemReason};
-pub use service::Service;
+pub use service::{Parts, Service};
 pub use workspace::workspaces::WorkspaceState;
 
-/// The routes of the API and of its OpenAPI document. `explorer` is a page to try it.
-pub fn routes(service: &Arc<Service>, explorer: Router<Arc<Service>>) -> Router<Arc<Service>> {
+/// The routes of the API and of its OpenAPI document. They include a page to try it.
+pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
     let installation =
         openapi::Installation { event_types: &service.event_types, allow_http: service.guard.allow_http };
-    let pages = openapi::pages_at(service.public_url.as_ref(), &installation, explorer);
+    let pages = openapi::pages(service.public_url.as_ref(), &installation);
     let (routes, _) = documented_routes(service.event_bytes_max).split_for_parts();
     routes.route_layer(middleware::from_fn_with_state(Arc::clone(service), auth::authenticate)).merge(pages)
 }

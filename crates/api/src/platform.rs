@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use recadero_core::events::event_types::UnknownEventTypes;
 use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::parsing::search_text::SearchText;
-use recadero_core::roles::Census;
+use recadero_core::process::roles::Census;
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::ignored_types::{self, IgnoredType};
 use recadero_core::store::overview::Overview;
@@ -63,7 +63,7 @@ impl Service {
         event: &EventId,
         omissions: &Omissions,
     ) -> Result<Vec<WorkspaceId>, Problem> {
-        Ok(omissions.take(self.store.find_readable_event(event).await?))
+        Ok(omissions.take(self.store.find_event(event).await?))
     }
 
     /// At most `limit` workspaces at a position. With a query, only those whose id contains it.
@@ -74,7 +74,7 @@ impl Service {
         limit: usize,
         omissions: &Omissions,
     ) -> Result<Vec<WorkspaceId>, Problem> {
-        Ok(omissions.take(self.store.readable_workspaces(seek, query, limit).await?))
+        Ok(omissions.take(self.store.workspaces(seek, query, limit).await?))
     }
 
     /// At most `limit` workspaces at a position. Names and addresses are matched in one step of a search, ids in all

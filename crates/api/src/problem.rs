@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use recadero_core::publisher::BrokerError;
-use recadero_core::rejects::ReplayError;
+use recadero_core::messaging::publisher::BrokerError;
+use recadero_core::messaging::rejects::ReplayError;
 use recadero_core::store::StoreError;
 use serde::Serialize;
 use utoipa::ToSchema;

@@ -36,15 +36,12 @@ use tower::ServiceExt;
 use self::connections::{Connection, Connections, NoRoom};
 use self::observed::Observed;
 
-#[doc(hidden)]
 pub mod admit;
-#[doc(hidden)]
 pub mod changes;
 mod client;
 mod connections;
 mod held;
 mod observed;
-#[doc(hidden)]
 pub mod request_metrics;
 
 pub use client::{ClientAddress, ForwardedHttps, TrustedProxies, client_prefix};

@@ -6,15 +6,16 @@
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use recadero_core::clock::Clock;
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::flow::keyed_permits::KeyedPermits;
+use recadero_core::flow::rate_limiter::RateLimiter;
 use recadero_core::ids::WorkspaceId;
-use recadero_core::keyed_permits::KeyedPermits;
+use recadero_core::messaging::publisher::Publisher;
+use recadero_core::messaging::rejects::RejectedMessages;
 use recadero_core::observe::telemetry::Telemetry;
-use recadero_core::publisher::Publisher;
-use recadero_core::rate_limiter::RateLimiter;
-use recadero_core::rejects::RejectedMessages;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::Store;
 use recadero_core::store::archive::Archive;
 use recadero_core::webhook::Sender;
 use recadero_core::webhook::guard::Guard;
@@ -28,11 +29,49 @@ use crate::endpoints::restored_ids::StoredIds;
 use crate::endpoints::url_access::GuardedStore;
 use crate::history::event_log::EventLogLimits;
 use crate::intake::publish::PublishLimiter;
-use crate::library::Api;
 use crate::serve::admit::Admission;
 use crate::setup::sample::{TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX};
 use crate::workspace::erasure::RECORDED_CONTACTS;
 use crate::{AdminTokens, ConsoleOptions, WorkspaceTokens};
+
+/// What a [`Service`] is made of.
+#[derive(Clone)]
+pub struct Parts {
+    /// Stores workspaces, endpoints, events and attempts.
+    pub store: Arc<dyn Store>,
+    /// The archive, into which logs, resends and replays reach.
+    pub archive: Option<Arc<dyn Archive>>,
+    /// Sends test events to endpoints.
+    pub sender: Arc<dyn Sender>,
+    /// Publishes events to RabbitMQ.
+    pub publisher: Arc<dyn Publisher>,
+    /// Lists and replays rejected messages.
+    pub rejected_messages: Arc<dyn RejectedMessages>,
+    /// The exchange that events are published to.
+    pub exchange: String,
+    /// The plans that include webhooks, the limits and the error quota.
+    pub policy: Policy,
+    /// The event types that an endpoint can subscribe to.
+    pub event_types: EventTypes,
+    /// The largest event, in bytes.
+    pub event_bytes_max: usize,
+    /// Checks the URLs of endpoints.
+    pub guard: Guard,
+    /// The tokens that give access to everything.
+    pub admin_tokens: AdminTokens,
+    /// Signs and verifies workspace tokens.
+    pub tokens: WorkspaceTokens,
+    /// The base of links to the console. If it is `None`, the links are relative.
+    pub public_url: Option<Url>,
+    /// How the console looks, and which sites may embed it.
+    pub console: Arc<ConsoleOptions>,
+    /// The demo that the API belongs to, in `recadero dev`.
+    pub demo: Option<Arc<dyn Demo>>,
+    /// Gives the time for timestamps, expiry and rate limits.
+    pub clock: Clock,
+    /// Receives an event for each change that a user makes.
+    pub telemetry: Telemetry,
+}
 
 /// The operations and queries of one public port, with its limits.
 ///
@@ -43,7 +82,6 @@ use crate::{AdminTokens, ConsoleOptions, WorkspaceTokens};
 ///     let _ = &service.store;
 /// }
 /// ```
-#[allow(missing_docs, reason = "the fields of `Api` describe them")]
 pub struct Service {
     pub policy: Policy,
     pub event_types: EventTypes,
@@ -85,31 +123,30 @@ pub(crate) struct Limiters {
 
 impl Service {
     /// A service on these parts, whose limits are unused.
-    pub fn new(api: &Api) -> Self {
-        let api = api.clone();
+    pub fn new(parts: Parts) -> Self {
         Self {
-            policy: api.policy.clone(),
-            event_types: api.event_types,
-            guard: api.guard,
-            public_url: api.public_url,
-            console: api.console,
-            demo: api.demo,
-            clock: api.clock,
-            store: GuardedStore::new(api.store),
-            archive: None,
-            sender: api.sender,
-            publisher: api.publisher,
-            rejected_messages: api.rejected_messages,
-            exchange: api.exchange,
-            event_bytes_max: api.event_bytes_max,
-            admin_tokens: api.admin_tokens,
-            tokens: api.tokens,
-            telemetry: api.telemetry,
+            policy: parts.policy.clone(),
+            event_types: parts.event_types,
+            guard: parts.guard,
+            public_url: parts.public_url,
+            console: parts.console,
+            demo: parts.demo,
+            clock: parts.clock,
+            store: GuardedStore::new(parts.store),
+            archive: parts.archive,
+            sender: parts.sender,
+            publisher: parts.publisher,
+            rejected_messages: parts.rejected_messages,
+            exchange: parts.exchange,
+            event_bytes_max: parts.event_bytes_max,
+            admin_tokens: parts.admin_tokens,
+            tokens: parts.tokens,
+            telemetry: parts.telemetry,
             egress_outage: EgressOutage::default(),
             stored_ids: StoredIds::default(),
             listed_event_types: OnceLock::new(),
             limiters: Limiters {
-                admission: Admission::new(api.event_bytes_max, api.policy.longest_timeout()),
+                admission: Admission::new(parts.event_bytes_max, parts.policy.longest_timeout()),
                 invalid_tokens: AuthRateLimiter::default(),
                 published: PublishLimiter::default(),
                 event_log: EventLogLimits::default(),
@@ -118,12 +155,6 @@ impl Service {
                 tests: KeyedPermits::new(TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX),
             },
         }
-    }
-
-    /// Lets the logs, resends and replays reach into an archive.
-    #[must_use]
-    pub fn with_archive(self, archive: Option<Arc<dyn Archive>>) -> Self {
-        Self { archive, ..self }
     }
 }
 

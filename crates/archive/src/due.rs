@@ -3,9 +3,9 @@
 //! A journal is written early only if that frees a good part of the memory, or a few times a minute. The number of files
 //! thus follows from time and bytes, whatever customers do.
 
-use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
 use recadero_core::memory_pressure::{PRESSURE_PERCENT, is_near_pressure};
+use recadero_core::process::clock::millis;
 use recadero_core::settings::policy::ArchivePolicy;
 use recadero_core::store::archive::ERASURE_DEADLINE;
 use recadero_core::store::journal::{JournalStatus, POSITIONS_PER_MS};
@@ -77,7 +77,7 @@ pub fn is_pass_due(partition: Partition, partitions: u16, cleaned_ms: u64, now_m
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::clock::HOUR_MS;
+    use recadero_core::process::clock::HOUR_MS;
 
     use super::*;
 

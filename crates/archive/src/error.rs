@@ -2,7 +2,7 @@
 
 use std::io;
 
-use recadero_core::clock::rfc3339;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::security::tls::advice;
 use recadero_core::store::StoreError;
 use recadero_core::store::journal::Gap;
@@ -11,7 +11,6 @@ pub type Result<T> = std::result::Result<T, Error>;
 
 /// Why work on the archive has failed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The store has failed.
     #[error(transparent)]
@@ -55,7 +54,6 @@ pub enum Error {
         stand_in: String,
     },
     /// No file has an erasure that the store has given to the archive.
-    #[doc(hidden)]
     #[error(
         "the archive lacks the file with an erasure of workspace {workspace} at {}, so its earlier records are hidden; bring \
          the file back, or repeat the workspace's erasures of that day",
@@ -70,9 +68,9 @@ pub enum Error {
     /// An entry of a readable file cannot be decoded.
     #[error("the archive has an entry that this release cannot read")]
     Entry,
-    /// The store's format has no journals.
-    #[error("the archive needs storage format 5; finish the upgrade with `recadero migrate`")]
-    Format,
+    /// The store keeps no journals.
+    #[error("the archive is turned off")]
+    Off,
     /// Writing has failed.
     #[error("cannot write: {0}")]
     Io(#[from] io::Error),

@@ -32,7 +32,6 @@ pub struct Selection {
 
 /// A record of the export, or its progress.
 #[derive(Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 #[allow(clippy::large_enum_variant, reason = "only one exists at a time")]
 pub enum Exported<'a> {
     /// A routed event. Its body is empty if it is not kept.

@@ -7,7 +7,7 @@
 use std::ops::{Range, RangeInclusive};
 
 use object_store::path::Path;
-use recadero_core::clock::HOUR_MS;
+use recadero_core::process::clock::HOUR_MS;
 
 pub const DAY_MS: u64 = 24 * HOUR_MS;
 

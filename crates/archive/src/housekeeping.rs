@@ -36,7 +36,6 @@ enum Pass {
 
 /// What a cleaning has done so far.
 #[derive(Clone, Copy, Default, Debug)]
-#[non_exhaustive]
 pub struct Cleaned {
     /// The partitions that are done.
     pub partitions: u16,
@@ -48,7 +47,6 @@ pub struct Cleaned {
 
 /// What the storage has.
 #[derive(Clone, Default, Debug)]
-#[non_exhaustive]
 pub struct Inventory {
     /// The number of files.
     pub files: u64,

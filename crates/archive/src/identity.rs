@@ -129,7 +129,7 @@ impl Archive {
     pub(crate) async fn require_identity_or_empty_store(&self) -> Result<()> {
         match self.require_identity().await {
             Err(Error::Refused(Refusal::Foreign))
-                if self.parts.store.workspaces(Seek::First, None, 1).await?.is_empty() =>
+                if self.parts.store.workspaces(Seek::First, None, 1).await?.require_complete()?.is_empty() =>
             {
                 Ok(())
             }

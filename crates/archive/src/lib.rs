@@ -49,12 +49,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use recadero_core::clock::Clock;
 use recadero_core::events::event_types::{EventTypes, PlansByType};
+use recadero_core::flow::keyed_permits::KeyedPermits;
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
-use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::{ArchiveWork, Telemetry, TelemetryEvent};
-use recadero_core::settings::policy::{ArchivePolicy, Limits, Plans, Policy};
+use recadero_core::process::clock::Clock;
+use recadero_core::settings::policy::{ArchivePolicy, Limits, Plans};
 use recadero_core::store::Store;
 use recadero_core::store::archive::BlockCipher;
 use recadero_core::store::journal::{JournalStatus, JournalStore};
@@ -85,13 +85,15 @@ const WATCH_EVERY: Duration = Duration::from_secs(3);
 const WATCH_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// What an archive is made of.
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Parts {
     pub storage: Storage,
     pub store: Arc<dyn Store>,
     pub partitions: u16,
     pub policy: ArchivePolicy,
     pub limits: Limits,
+    /// The types of the routers. Replays of missed events decide by them and by `plans`.
+    pub event_types: EventTypes,
+    pub plans: Plans,
     /// The key ring, which may be empty. `None` if the store has none.
     pub cipher: Option<Arc<dyn BlockCipher>>,
     pub clock: Clock,
@@ -120,7 +122,6 @@ pub struct Archive {
     tails: Tails,
     reads: KeyedPermits<WorkspaceId>,
     follows: KeyedPermits<WorkspaceId>,
-    event_types: EventTypes,
     plans: PlansByType,
     /// The number of files that this process has begun.
     files: AtomicU64,
@@ -131,9 +132,7 @@ pub struct Archive {
 impl Archive {
     /// Creates the handle of an archive. This connects to nothing.
     pub fn new(parts: Parts) -> Self {
-        let event_types = EventTypes::new([]);
         Self {
-            parts,
             cache: Cache::default(),
             listings: Listings::default(),
             last_check: LastCheck::default(),
@@ -142,17 +141,11 @@ impl Archive {
             reads: KeyedPermits::new(READS_MAX, READS_PER_WORKSPACE_MAX),
             follows: KeyedPermits::new(FOLLOWS_MAX, FOLLOWS_PER_WORKSPACE_MAX),
             tails: Tails::default(),
-            plans: PlansByType::new(&event_types, Policy::default().plans),
-            event_types,
+            plans: PlansByType::new(&parts.event_types, parts.plans.clone()),
+            parts,
             files: AtomicU64::new(0),
             written: Mutex::default(),
         }
-    }
-
-    /// Sets the types and plans of the routers, if they are not the defaults. Replays of missed events decide by them.
-    #[must_use]
-    pub fn with_routing(self, event_types: &EventTypes, plans: &Plans) -> Self {
-        Self { event_types: event_types.clone(), plans: PlansByType::new(event_types, plans.clone()), ..self }
     }
 
     /// Keeps the journals within their limit until `stop`. With an owner, it also writes and maintains files and advances
@@ -202,11 +195,11 @@ impl Archive {
     }
 
     fn journal(&self) -> Result<&dyn JournalStore> {
-        self.parts.store.journal().ok_or(Error::Format)
+        self.parts.store.journal().ok_or(Error::Off)
     }
 
     async fn status(&self, partition: Partition) -> Result<JournalStatus> {
-        Ok(self.journal()?.journal_status(&[partition]).await.pop().ok_or(Error::Format)??)
+        Ok(self.journal()?.journal_status(&[partition]).await.pop().ok_or(Error::Off)??)
     }
 
     /// The time by which data expires. One clock that is ahead must not delete anything.

@@ -12,8 +12,8 @@ use std::sync::{Arc, Weak};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
 use parking_lot::Mutex;
-use recadero_core::clock::HOUR_MS;
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::process::clock::HOUR_MS;
 use recadero_core::store::journal::{Erasure, Gap, JournalStatus, POSITIONS_PER_MS};
 
 use crate::Archive;

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::{ContactHash, EndpointId};
+use recadero_core::process::clock::millis;
 use recadero_core::store::journal::{Erased, Erasure};
 use recadero_core::store::records::Retention;
 

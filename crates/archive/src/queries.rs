@@ -26,8 +26,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::flow::keyed_permits::KeyedPermits;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::ArchiveWork;
 use recadero_core::store::archive::{
     self, ArchivedAttempts, ArchivedEvent, ArchivedSequence, AttemptQuery, Counted, Lack,

@@ -49,7 +49,6 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(60 * 60);
 
 /// The value of `RECADERO_ARCHIVE_URL`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Location {
     /// A folder of this machine.
     Folder(PathBuf),

@@ -13,10 +13,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use recadero_core::flow::keyed_permits::KeyedPermits;
 use recadero_core::flow::sized_cache::SizedCache;
 use recadero_core::ids::{Partition, WorkspaceId};
-use recadero_core::keyed_permits::KeyedPermits;
-use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::store::journal::{Gap, JournalStart, Record};
 
 use crate::Archive;
@@ -157,9 +156,9 @@ impl Archive {
                     let with_room =
                         workspaces.iter().filter(|it| last_number.is_none() || tail.early_end(it).is_none());
                     let with_room: BTreeSet<_> = with_room.cloned().collect();
-                    self.journal()?.read_journal_for(partition, last_number, &with_room).await?
+                    self.journal()?.read_journal_slice(partition, last_number, Some(&with_room)).await?
                 }
-                None => self.journal()?.read_journal_from(partition, last_number).await?,
+                None => self.journal()?.read_journal_slice(partition, last_number, None).await?,
             };
             let mut records = slice.records.into_iter();
             if last_number.is_none() {
@@ -169,7 +168,8 @@ impl Archive {
                 continue;
             } else if records.len() == 0 && slice.has_more {
                 // That record alone has filled the slice.
-                let next = self.journal()?.read_journal_from(partition, last_number.map(|last| last + 1)).await?;
+                let next =
+                    self.journal()?.read_journal_slice(partition, last_number.map(|last| last + 1), None).await?;
                 if next.start == tail.start {
                     records = next.records.into_iter();
                 }
@@ -258,7 +258,7 @@ impl Tail {
         if is_revision(&record) {
             self.revised_ms = self.until_ms;
         }
-        add_record(entries, record, self.position, FORMAT_NEWEST);
+        add_record(entries, record, self.position);
         let bytes = entries[first..].iter().map(|it| it.key.len() + it.value.len() + OVERHEAD_BYTES).sum::<usize>();
         share.bytes += bytes;
         self.bytes += bytes;

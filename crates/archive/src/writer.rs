@@ -10,7 +10,6 @@ use recadero_core::ids::Partition;
 use recadero_core::memory_pressure::borrowing::without_loans;
 use recadero_core::memory_pressure::usage_permille;
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
-use recadero_core::store::format::FORMAT_EVENT_LOG;
 use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, evict_records};
 
 pub(crate) use self::statuses::Statuses;
@@ -172,7 +171,7 @@ impl Archive {
             return Ok(false);
         }
         let mut part = store.read_journal(partition).await?;
-        let Some(segment) = Segment::of(&mut part, self.parts.store.format()).await? else { return Ok(part.has_more) };
+        let Some(segment) = Segment::of(&mut part).await? else { return Ok(part.has_more) };
         let position = *segment.label.positions.end();
         let positions = self.start_of_segment(partition, *segment.label.positions.start()).await?..=position;
         let label = Label { positions, id: self.next_file_id(), key: self.key_for(false), ..segment.label };
@@ -227,7 +226,7 @@ struct Segment {
 
 impl Segment {
     /// Takes the records out of a part. Whoever writes the same records gives them the same positions. `None` without any.
-    async fn of(part: &mut JournalPart, format: u64) -> Result<Option<Self>> {
+    async fn of(part: &mut JournalPart) -> Result<Option<Self>> {
         let records = std::mem::take(&mut part.records);
         let Some(&(first_ms, _)) = records.first() else { return Ok(None) };
         let last_ms = records.iter().map(|(at_ms, _)| *at_ms).fold(first_ms, u64::max);
@@ -245,7 +244,7 @@ impl Segment {
             } else if record != Record::Nothing {
                 count += 1;
             }
-            add_record(&mut entries, record, position, format);
+            add_record(&mut entries, record, position);
             if number % RECORDS_PER_TURN == 0 {
                 tokio::task::yield_now().await;
             }
@@ -261,7 +260,7 @@ impl Segment {
         let positions = next_position(part.position, first_ms)..=position;
         let label = Label {
             has_notes,
-            is_indexed: format >= FORMAT_EVENT_LOG,
+            is_indexed: true,
             is_plain: !has_revisions && part.gap.is_none() && damage.is_none(),
             ..Label::new(positions, oldest_ms, newest_ms)
         };

@@ -110,11 +110,6 @@ impl WorkspaceId {
     pub fn path_segment(&self) -> String {
         WORKSPACE_PUNCTUATION.iter().fold(self.to_string(), |text, (c, escape)| text.replace(*c, escape))
     }
-
-    /// Whether the id has one of `: @ | + =`.
-    pub fn has_punctuation(&self) -> bool {
-        !self.0.bytes().all(is_in_name)
-    }
 }
 
 impl EventType {
@@ -171,7 +166,6 @@ impl Partition {
 /// Changing an endpoint's number of lanes creates a new lane generation. Its lanes wait until those of the previous
 /// generation are empty, which keeps the events of a contact in order. Waiting events are moved to the new lanes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct LaneId {
     pub workspace: WorkspaceId,
     /// The endpoint that receives the lane's events.

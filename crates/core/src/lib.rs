@@ -5,8 +5,8 @@
 //!
 //! # Terms
 //!
-//! `docs/concepts.md` has the terms that users meet, and the code uses them too. A few names differ, because programs
-//! depend on them:
+//! `docs/concepts.md` has the terms that users meet, and the code uses them too. A few names differ, because
+//! installations depend on them:
 //!
 //! | in the manual | name |
 //! |---|---|
@@ -81,9 +81,3 @@ pub mod settings;
 pub mod store;
 pub mod testing;
 pub mod webhook;
-
-pub use crate::events::message;
-pub use crate::flow::{backoff, batching, keyed_permits, rate_limiter};
-pub use crate::messaging::{broker, publisher, rejects};
-pub use crate::process::{clock, roles};
-pub use crate::security::{sensitive, sha256, tls};

@@ -22,7 +22,6 @@
 //! Rejected: a memory limit per workspace. See `docs/design.md#memory-pressure`.
 
 pub mod behind;
-#[doc(hidden)]
 pub mod borrowing;
 pub mod drain_time;
 pub mod forecast;
@@ -51,7 +50,6 @@ const CANDIDATES_MAX: usize = 1_024;
 /// An endpoint that can free memory. For events, it must be [behind] or inactive: it is disabled, or the last attempt
 /// failed in every lane that has events.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct EvictionCandidate {
     /// Total size of the bodies of waiting and dropped events, or the memory of history that can be cut.
     pub bytes: u64,
@@ -146,7 +144,6 @@ impl EvictionCandidates {
     }
 
     /// The bytes of all candidates.
-    #[doc(hidden)]
     pub fn total(&self) -> u64 {
         self.total
     }

@@ -15,12 +15,11 @@
 /// assert_eq!(Level::parse("very_high"), Some(Level::VeryHigh));
 /// ```
 ///
-/// The optional `with` adds more. An enum gets only what it asks for, because the library promises every documented member.
+/// The optional `with` adds more.
 ///
 /// - `serde`, which must come first: `Serialize` and `Deserialize`, with the same names
 /// - `all` or `all_as_slice`: the constant `ALL`, as an array or as a slice
 /// - `parse`: the reverse of `as_str`
-#[doc(hidden)]
 #[macro_export]
 macro_rules! names {
     (

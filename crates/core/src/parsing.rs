@@ -3,7 +3,6 @@
 pub mod input;
 pub mod mail_address;
 pub mod masking;
-#[doc(hidden)]
 pub mod search_term;
 pub mod search_text;
 pub mod text;

@@ -21,15 +21,10 @@
 //! - `lost-` (`dropped`): at an outage's first loss to a limit, unless another warning `dropped` is about to be sent.
 
 pub mod audit;
-#[doc(hidden)]
 pub mod backlog_warnings;
-#[doc(hidden)]
 pub mod delay_warnings;
 pub mod drop_warnings;
-#[doc(hidden)]
 pub mod loss;
 pub mod notice;
-#[doc(hidden)]
 pub mod progress;
-#[doc(hidden)]
 pub mod remedies;

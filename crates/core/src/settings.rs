@@ -2,7 +2,6 @@
 //! delivered.
 
 pub mod body_format;
-#[doc(hidden)]
 pub mod found_pace;
 pub mod pace;
 pub mod policy;

@@ -76,7 +76,6 @@
 
 mod admin;
 pub mod append;
-#[doc(hidden)]
 pub mod archive;
 pub mod audit;
 pub mod condition_counts;
@@ -84,21 +83,15 @@ pub mod damage;
 pub mod dropped_events;
 pub mod ephemeral;
 pub mod erasure_times;
-#[doc(hidden)]
 pub mod event_log;
-#[doc(hidden)]
 pub mod event_state;
 pub mod format;
-#[doc(hidden)]
 pub mod identity;
-#[doc(hidden)]
 pub mod ignored_types;
-#[doc(hidden)]
 pub mod journal;
 pub mod lease;
 pub mod maintenance;
 pub mod membership;
-#[doc(hidden)]
 pub mod moves;
 pub mod notice_addresses;
 pub mod notice_urls;
@@ -107,8 +100,9 @@ mod queries;
 pub mod queued_event;
 pub mod records;
 pub mod replays;
-#[doc(hidden)]
 pub mod scans;
+#[cfg(any(test, feature = "testing"))]
+pub mod short_forms;
 
 pub use admin::{AdminStore, erasure, hand_over, restore};
 pub use append::AppendStore;

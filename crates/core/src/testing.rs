@@ -28,19 +28,14 @@ pub enum Bug {
     /// A lane generation ends while its last event is being attempted.
     GenerationEndsEarly,
     /// Events wait in the lanes that they were appended to, whatever the endpoint has now.
-    #[doc(hidden)]
     MoveNeverStarts,
     /// A move takes events from the oldest lane generation while one in between has later ones.
-    #[doc(hidden)]
     MovesOldestFirst,
     /// Lanes that get moved events send at once.
-    #[doc(hidden)]
     MovedLanesReady,
     /// A lane generation that has only moved events is given another number of lanes.
-    #[doc(hidden)]
     MovedLanesResized,
     /// A move takes the followers of a batch out of their lane.
-    #[doc(hidden)]
     MovesFollowers,
     /// A leased lane can be leased again.
     SecondLease,
@@ -109,19 +104,14 @@ pub enum Bug {
     /// An attempt that was postponed because a resource has run out counts as failed.
     PostponedAsFailure,
     /// A process that has just started has no witnesses, so it counts an egress outage against the receivers.
-    #[doc(hidden)]
     NoStoredWitnesses,
     /// Receivers that have died together are each other's witnesses.
-    #[doc(hidden)]
     FailingWitnesses,
     /// Postponed lanes are never attempted again.
-    #[doc(hidden)]
     PostponedForEver,
     /// Postponed endpoints lose events to a full store although no workspace is served.
-    #[doc(hidden)]
     EvictsInTotalOutage,
     /// A deliverer that alone is cut off keeps its lanes.
-    #[doc(hidden)]
     CutOffKeepsLanes,
     /// Failures of attempts that overlapped count separately.
     OverlapsCount,
@@ -178,16 +168,12 @@ pub enum Bug {
     /// Every drop causes a warning.
     WarnsOfEachDrop,
     /// The owner of a disabled endpoint is not told that it loses events.
-    #[doc(hidden)]
     LosesInSilence,
     /// The owner is warned of a half-full backlog at every visit of maintenance.
-    #[doc(hidden)]
     WarnsOfFillingAgain,
     /// The owner is warned of a delay before an hour of sending has passed.
-    #[doc(hidden)]
     WarnsOfDelayEarly,
     /// The owner is warned of a delay more often than once a day.
-    #[doc(hidden)]
     WarnsOfDelayAgain,
     /// Events are sent although they do not fulfil the endpoint's condition.
     ConditionsIgnored,
@@ -244,61 +230,42 @@ pub enum Bug {
     /// Records are given up without a gap.
     CutsInSilence,
     /// The archive gets the events of a deleted workspace.
-    #[doc(hidden)]
     ArchivesAfterDeletion,
     /// The head of a disabled endpoint never expires once it was tried.
-    #[doc(hidden)]
     HeldEventStays,
     /// A follower of the event log reads only the journal, although records have moved into a file.
-    #[doc(hidden)]
     FollowerSkipsFiles,
     /// A file of the archive does not say where its predecessor ends, so nobody notices the loss of that one.
-    #[doc(hidden)]
     UnlinkedFiles,
     /// The journal does not record that an event was resent.
-    #[doc(hidden)]
     CopyNotRecorded,
     /// The log says that a held event was dropped.
-    #[doc(hidden)]
     HeldLoggedAsDropped,
     /// Events within the limits are evicted while another workspace has borrowed memory.
-    #[doc(hidden)]
     EvictsBeforeBorrowed,
     /// Logs lose their recent rows although borrowed events could go instead.
-    #[doc(hidden)]
     LoanDisplacesLogs,
     /// A full backlog drops an event for each new one.
-    #[doc(hidden)]
     DropsOneByOne,
     /// A backlog exceeds its limit by more than 1 %.
-    #[doc(hidden)]
     SlackTooLarge,
     /// Kept payloads never expire.
-    #[doc(hidden)]
     PayloadOutlastsLog,
     /// The payload of an event that has waited expires before its row in the log.
-    #[doc(hidden)]
     PayloadExpiresEarly,
     /// A failure at the lowest pace keeps a gentle start from speeding up.
-    #[doc(hidden)]
     SlowsAtLowestPace,
     /// The first 429 begins a found pace.
-    #[doc(hidden)]
     PacesAtFirst429,
     /// Repeated 429s begin no found pace.
-    #[doc(hidden)]
     FindsNoPace,
     /// Any failure halves a found pace.
-    #[doc(hidden)]
     AnyFailureHalvesPace,
     /// The 429 of a chat service counts in the error quota.
-    #[doc(hidden)]
     BusyChannelCounts,
     /// The 404 of a chat service is an ordinary failure.
-    #[doc(hidden)]
     DeletedChannelRetried,
     /// A chat service's rate does not apply.
-    #[doc(hidden)]
     ChannelRateIgnored,
 }
 

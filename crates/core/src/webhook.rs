@@ -4,7 +4,6 @@ pub mod access_tokens;
 mod authorization;
 pub mod batch;
 pub mod challenge;
-#[doc(hidden)]
 pub mod chat_body;
 pub mod client_certificate;
 pub mod guard;
@@ -17,7 +16,6 @@ pub mod probe;
 pub mod reconstructed_headers;
 pub mod sign;
 
-use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -52,7 +50,7 @@ pub const IDLE_MAX: Duration = Duration::from_secs(50);
 pub struct Request {
     /// The workspace of the event, which limits its share of resources.
     pub workspace: WorkspaceId,
-    /// The latest time at which the attempt may begin ([`Clock::monotonic`](crate::clock::Clock::monotonic)). Until
+    /// The latest time at which the attempt may begin ([`Clock::monotonic`](crate::process::clock::Clock::monotonic)). Until
     /// then it may wait for resources of this process.
     pub begin_by: Duration,
     /// The endpoint's URL. Its path and query may contain the customer's secrets.
@@ -63,6 +61,8 @@ pub struct Request {
     pub headers: HeaderMap,
     /// Where to get an access token, if the receiver requires one.
     pub tokens: Option<Arc<AccessTokens>>,
+    /// The statuses that count as delivered. After any other, the sender may prefer another address of the host.
+    pub success: SuccessRule,
 }
 
 /// Sends webhook requests. The simulation replaces this trait with its own receivers.
@@ -93,29 +93,14 @@ pub trait Sender: Send + Sync {
         None
     }
 
-    /// Like [`Self::send`], with the statuses that count as delivered. After any other, the sender may prefer another
-    /// address of the host.
-    #[doc(hidden)]
-    async fn send_under(&self, request: Request, _success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
+    /// Like [`Self::send`], for a caller that makes probes: a 407 of the egress proxy is returned as a failure.
+    async fn send_unjudged(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
         self.send(request).await
-    }
-
-    /// Like [`Self::send_under`], for a caller that makes probes: a 407 of the egress proxy is returned as a failure.
-    #[doc(hidden)]
-    async fn send_unjudged(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
-        self.send_under(request, success).await
     }
 
     /// Takes the way to a host up to a stage, without a request and without this process's caches for that stage. Also
     /// returns the fault in words. `None` if the host shows nothing about the stage.
-    #[doc(hidden)]
     async fn probe(&self, _witness: &Witness, _stage: Stage) -> Option<(Reach, String)> {
-        None
-    }
-
-    /// What decides whose failures are, if this sender makes probes. The roles of a process share it.
-    #[doc(hidden)]
-    fn judge(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         None
     }
 }

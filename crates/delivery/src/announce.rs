@@ -79,21 +79,3 @@ impl ReadyNotifier for Announcer {
         }
     }
 }
-
-// Programs written against earlier releases call these without the trait. Routers call the trait's methods.
-impl Announcer {
-    /// See [`ReadyNotifier::may_reserve`].
-    pub fn may_reserve(&self, partition: Partition) -> bool {
-        ReadyNotifier::may_reserve(self, partition)
-    }
-
-    /// See [`ReadyNotifier::reserve`].
-    pub fn reserve(&self, events: &[Append]) -> Option<Box<dyn PermitReservation>> {
-        ReadyNotifier::reserve(self, events)
-    }
-
-    /// See [`ReadyNotifier::notify_ready`].
-    pub fn notify_ready(&self, lanes: Vec<LaneId>) {
-        ReadyNotifier::notify_ready(self, lanes);
-    }
-}

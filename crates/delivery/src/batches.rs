@@ -5,8 +5,8 @@
 //! A process has at most 64 MiB of batches in flight, and at most 16 MiB for one workspace.
 
 use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::flow::keyed_permits::{KeyedPermits, Permit};
 use recadero_core::ids::WorkspaceId;
-use recadero_core::keyed_permits::{KeyedPermits, Permit};
 use recadero_core::store::Store;
 use recadero_core::store::lease::Lease;
 use recadero_core::webhook::batch::Batch;

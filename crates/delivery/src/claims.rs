@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::{LaneId, Partition};
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::process::clock::millis;
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Pool, Token};
 use recadero_core::store::{LeaseStore, StoreError};
@@ -97,7 +97,7 @@ pub async fn claim(context: &WorkerContext, requests: &[ClaimRequest], requested
     for _ in 0..CLAIM_TRIES_MAX {
         let known: Vec<_> = requests.iter().map(|request| context.known_configs.latest(&request.lane)).collect();
         let mut cache = known.clone();
-        match context.components.store.claim_cached(requests, &mut cache).await {
+        match context.components.store.claim(requests, &mut cache).await {
             Ok(claims) => {
                 for ((request, known), cached) in requests.iter().zip(known).zip(cache) {
                     if let Some(cached) = cached
@@ -145,12 +145,12 @@ pub async fn give_back_orphans(store: Arc<impl LeaseStore + ?Sized>, leases: Vec
 
 /// Gives back leases in shared calls. If the store refuses one, each lane gets its own, and those that it refuses are left out.
 async fn give_back_group(store: &(impl LeaseStore + ?Sized), leases: &[(LaneId, Token)]) -> Result<(), StoreError> {
-    match store.give_back_all(leases).await {
+    match store.give_back(leases).await {
         Err(StoreError::Refused(_)) => {}
         result => return result,
     }
-    for (lane, token) in leases {
-        match store.give_back(lane, *token).await {
+    for lease in leases {
+        match store.give_back(std::slice::from_ref(lease)).await {
             Err(StoreError::Refused(_)) => {}
             result => result?,
         }
@@ -165,7 +165,7 @@ async fn claim_one_by_one(store: &Arc<impl LeaseStore + ?Sized + 'static>, reque
     let mut claims = Vec::with_capacity(requests.len());
     let mut orphans = Vec::new();
     for request in requests {
-        let reply = store.claim(std::slice::from_ref(request)).await;
+        let reply = store.claim(std::slice::from_ref(request), &mut [None]).await;
         if let Err(StoreError::Refused(error)) = &reply {
             let lane = &request.lane;
             let (workspace, endpoint) = (&lane.workspace, &lane.endpoint);
@@ -210,7 +210,9 @@ pub fn call_groups<'a>(context: &WorkerContext, leases: &'a mut [(LaneId, Token)
 #[cfg(test)]
 mod tests {
     use async_trait::async_trait;
+    use recadero_core::attempts::batch::BatchLimits;
     use recadero_core::store::Result;
+    use recadero_core::store::lease::{CachedConfig, Follower, Lease, Postponement};
     use recadero_core::store::lease::{Commit, CommitResult, Due};
     use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
@@ -225,7 +227,7 @@ mod tests {
             unreachable!("nothing polls")
         }
 
-        async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
+        async fn claim(&self, requests: &[ClaimRequest], _: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
             match requests[0].token {
                 Token(2) => Err(StoreError::Unavailable("no reply".to_owned())),
                 _ => Ok(vec![Claim::Held]),
@@ -236,8 +238,20 @@ mod tests {
             unreachable!("nothing is attempted")
         }
 
-        async fn give_back(&self, _: &LaneId, token: Token) -> Result<()> {
-            self.0.send(token).map_err(|_| StoreError::Refused("the test has ended".to_owned()))
+        async fn give_back(&self, leases: &[(LaneId, Token)]) -> Result<()> {
+            self.0.send(leases[0].1).map_err(|_| StoreError::Refused("the test has ended".to_owned()))
+        }
+
+        async fn renew(&self, _: &Lease, _: Duration) -> Result<bool> {
+            unreachable!("nothing is attempted")
+        }
+
+        async fn lease_followers(&self, _: &Lease, _: BatchLimits) -> Result<Vec<Follower>> {
+            unreachable!("nothing is attempted")
+        }
+
+        async fn postpone(&self, _: &[(LaneId, Token)], _: Postponement) -> Result<Vec<bool>> {
+            unreachable!("nothing is attempted")
         }
     }
 

@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use recadero_core::attempts::attempt::Outcome;
-use recadero_core::backoff::Backoff;
+use recadero_core::flow::backoff::Backoff;
 use recadero_core::ids::{LaneId, Partition};
 use recadero_core::store::lease::{Commit, CommitResult, NextStep};
 use recadero_core::store::{Result, StoreError};
@@ -285,7 +285,7 @@ impl CommitQueue {
         let mut returns = Vec::new();
         for (commit, result) in commits.iter().zip(&results) {
             if matches!(result.next_step, NextStep::Lost) {
-                returns.push(self.components.store.give_back(&commit.lane, commit.token));
+                returns.push(async { self.components.store.give_back(&[(commit.lane.clone(), commit.token)]).await });
             }
         }
         futures_util::future::join_all(returns).await;

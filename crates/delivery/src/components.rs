@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::store::Store;
-use recadero_core::webhook::Sender;
+
+use crate::egress::Egress;
 
 /// The components that a deliverer uses.
 #[derive(Clone)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Components {
     pub store: Arc<dyn Store>,
-    pub sender: Arc<dyn Sender>,
+    pub egress: Egress,
     pub clock: Clock,
     pub telemetry: Telemetry,
 }

@@ -21,33 +21,39 @@ mod round;
 mod stored_witnesses;
 pub(crate) mod watch;
 
-use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
 use recadero_core::attempts::egress::witnesses::{Origin, Witness};
-use recadero_core::clock::Clock;
 use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
-use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::Store;
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::{Request, Sender};
 
 pub(crate) use self::judge::Judge;
 
-/// Gives a sender a judge, unless it has one or the policy has no probes.
-pub fn judged(sender: Arc<dyn Sender>, store: Arc<dyn Store>, clock: Clock, policy: &Policy) -> Arc<dyn Sender> {
-    if !policy.egress_controls || sender.judge().is_some() {
-        return sender;
-    }
-    Arc::new(JudgedSender { judge: Judge::new(sender.clone(), store, clock), inner: sender })
+/// The sender of a process, with what decides whose its failures are. All roles share it.
+#[derive(Clone)]
+pub struct Egress {
+    /// Sends all requests to customers' URLs.
+    pub sender: Arc<dyn Sender>,
+    /// `None` if the policy has no probes.
+    pub(crate) judge: Option<Arc<Judge>>,
 }
 
-pub(crate) fn judge_of(sender: &dyn Sender) -> Option<Arc<Judge>> {
-    sender.judge()?.downcast().ok()
+impl Egress {
+    /// Gives a sender a judge, unless the policy has no probes.
+    pub fn new(sender: Arc<dyn Sender>, store: Arc<dyn Store>, clock: Clock, policy: &Policy) -> Self {
+        if !policy.egress_controls {
+            return Self { sender, judge: None };
+        }
+        let judge = Judge::new(sender.clone(), store, clock);
+        Self { sender: Arc::new(JudgedSender { inner: sender, judge: judge.clone() }), judge: Some(judge) }
+    }
 }
 
 struct JudgedSender {
@@ -58,16 +64,12 @@ struct JudgedSender {
 #[async_trait]
 impl Sender for JudgedSender {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
-        self.send_under(request, SuccessRule::Exactly200).await
-    }
-
-    async fn send_under(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
         let workspace = request.workspace.clone();
         let url = request.url.clone();
         let tokens = request.tokens.clone();
         let clock = &self.judge.clock;
         let began_at = clock.monotonic();
-        let sent = self.inner.send_unjudged(request, success).await;
+        let sent = self.inner.send_unjudged(request).await;
         let mut attempted = sent.inspect_err(|postponed| self.judge.record_postponed(*postponed))?;
         let reach = attempted.transport.reach;
         let Some(fault) = reach.fault else {
@@ -99,9 +101,5 @@ impl Sender for JudgedSender {
 
     fn with_timeout(&self, timeout: Duration) -> Option<Arc<dyn Sender>> {
         Some(Arc::new(Self { inner: self.inner.with_timeout(timeout)?, judge: self.judge.clone() }))
-    }
-
-    fn judge(&self) -> Option<Arc<dyn Any + Send + Sync>> {
-        Some(self.judge.clone())
     }
 }

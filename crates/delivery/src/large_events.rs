@@ -114,7 +114,7 @@ pub async fn wait(context: &WorkerContext, lease: Box<Lease>, bytes: usize) {
     context.large_events.has_changed.notify_one();
     // At shutdown, `run` may have given back the waiting lanes before this one was among them.
     if context.draining.load(Ordering::SeqCst) {
-        let _ = context.components.store.give_back(&lane, token).await;
+        let _ = context.components.store.give_back(&[(lane.clone(), token)]).await;
     }
 }
 

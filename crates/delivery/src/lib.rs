@@ -27,7 +27,6 @@ mod claims;
 mod cold_starts;
 mod commits;
 mod components;
-#[doc(hidden)]
 pub mod egress;
 mod known_configs;
 mod large_events;
@@ -53,7 +52,6 @@ pub use components::Components;
 use members::Members;
 use memory::{Histories, Memory};
 pub use options::Options;
-use recadero_core::events::event_types::EventTypes;
 use recadero_core::webhook::PreparedEndpoints;
 use scheduler::Scheduler;
 pub use scheduler::Waker;
@@ -72,23 +70,10 @@ pub struct Deliverer {
 impl Deliverer {
     /// Creates a deliverer. It does nothing until [`Deliverer::run`].
     pub fn new(options: Options, components: Components, members: Arc<Members>) -> Self {
-        Self::with_event_types(options, components, members, Arc::new(EventTypes::new([])))
-    }
-
-    /// The same with the catalogue that has the messages for chat channels.
-    #[doc(hidden)]
-    pub fn with_event_types(
-        options: Options,
-        mut components: Components,
-        members: Arc<Members>,
-        event_types: Arc<EventTypes>,
-    ) -> Self {
         let commits = CommitQueue::new(options.partitions, components.clone());
         let histories = commits.histories();
-        components.sender =
-            egress::judged(components.sender, components.store.clone(), components.clock.clone(), &options.policy);
-        let endpoints =
-            PreparedEndpoints::with_event_types(components.sender.clone(), event_types).with_policy(&options.policy);
+        let sender = components.egress.sender.clone();
+        let endpoints = PreparedEndpoints::new(sender, options.policy.clone(), options.event_types.clone());
         let (scheduler, waker) = Scheduler::new(&options, components.clone(), commits, endpoints, members.clone());
         Self { options, components, members, scheduler, waker, histories }
     }

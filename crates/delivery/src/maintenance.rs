@@ -6,7 +6,7 @@
 //! - **What is due** is done in a pass through each partition every ten seconds. That pass also yields the gauges of the
 //!   oldest events. The other gauges come from counters that are read in every round.
 //! - **The sweep** visits all endpoints, at a fixed rate: a few in every round, a hundred thousand within an hour. It repairs
-//!   lanes, and finds what an older release has left to do. It [rests](sweep_rest) while nothing changes.
+//!   lanes. It [rests](sweep_rest) while nothing changes.
 //! - **Moves.** A visit finds events that wait in lanes from before a change of `lanes`, and [`Moves`] takes them to the new ones.
 //! - **Memory.** The sweep also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
 //!   between the rounds. The sweep hurries when memory gets short, and more so while more has to be freed than is known.

@@ -9,7 +9,7 @@
 //! The member with the second highest score is the partition's *deputy*. It polls the partition too, in case the owner is
 //! dead or stuck, and it becomes the owner when that one leaves. So the polls of an idle store do not grow with the number
 //! of members. A member that finds work waiting *calls for help*, and all members then poll all partitions for a while.
-//! The call is a ready notification without lanes. Earlier releases ignore it, and always poll all partitions.
+//! The call is a ready notification without lanes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -45,9 +45,6 @@ pub struct Members {
     called_at: Mutex<Option<Instant>>,
 }
 
-// The library promises unwind safety, which a lock of `parking_lot` does not imply.
-impl std::panic::RefUnwindSafe for Members {}
-
 impl Members {
     /// `own_name` is this process's name among the deliverers, or `None` if it does not deliver.
     pub fn new(own_name: Option<String>, partitions: u16) -> Arc<Self> {
@@ -81,7 +78,6 @@ impl Members {
     }
 
     /// Whether this process has to poll a partition every second. One that is not a member polls all.
-    #[doc(hidden)]
     pub fn polls(&self, partition: Partition) -> bool {
         let Some(own_name) = self.own_name() else { return true };
         if self.called_at.lock().is_some_and(|at| at.elapsed() < HELP_FOR) {
@@ -98,7 +94,6 @@ impl Members {
     }
 
     /// Asks all members to poll all partitions, because work waits for longer than it should. It never waits.
-    #[doc(hidden)]
     pub fn call_for_help(&self, store: &Arc<dyn Store>) {
         let mut called_at = self.called_at.lock();
         if self.own_name.is_none() || called_at.is_some_and(|at| at.elapsed() < CALL_PAUSE_MIN) {

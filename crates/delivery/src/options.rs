@@ -3,16 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::settings::policy::Policy;
 
 /// The settings of a deliverer.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Options {
     /// This process's name among the deliverers. It is unique and made at startup.
     pub member: String,
     pub partitions: u16,
     pub policy: Arc<Policy>,
+    /// The catalogue, which has the messages for chat channels.
+    pub event_types: Arc<EventTypes>,
     /// Permits for healthy and suspect lanes (`RECADERO_MAX_INFLIGHT`).
     pub inflight_max: usize,
     /// Permits for slow attempts (`RECADERO_MAX_SLOW`).

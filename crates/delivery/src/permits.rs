@@ -27,8 +27,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::millis;
 use recadero_core::store::lease::Pool;
 
 use crate::per_pool::PerPool;

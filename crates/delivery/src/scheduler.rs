@@ -55,7 +55,7 @@ use crate::permits::{AttemptSlot, Permits, SLOW_AFTER, SLOW_AFTER_CONTENDED};
 use crate::predecessors::Predecessors;
 use crate::ready::ReadyQueue;
 use crate::worker::{WorkerContext, Yielded};
-use crate::{claims, egress, worker};
+use crate::{claims, worker};
 
 /// How often this process polls its partitions. A poll finds the lanes whose notification was lost.
 const POLL_EVERY: Duration = Duration::from_millis(500);
@@ -139,7 +139,7 @@ impl Scheduler {
         let (sender, ready_notifications) = mpsc::channel(READY_NOTIFICATIONS_MAX);
         let context = WorkerContext {
             delays: Arc::new(Delays::new(components.clock.clone())),
-            judge: egress::judge_of(&*components.sender),
+            judge: components.egress.judge.clone(),
             postponed: PostponedLanes::default(),
             components,
             policy: options.policy.clone(),

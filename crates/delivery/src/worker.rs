@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use recadero_core::attempts::attempt::{FinishedAttempt, Outcome, Postponed, Shortage};
 use recadero_core::attempts::retry::{self, AfterFailure};
-use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::process::clock::millis;
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::StoreError;
@@ -44,7 +44,6 @@ const TURN_TIME_MAX: Duration = Duration::from_millis(250);
 const READ_AHEAD_BYTES_MAX: usize = 64 << 10;
 
 /// What all workers of a deliverer share.
-#[allow(missing_docs, reason = "the names say it")]
 pub struct WorkerContext {
     pub components: Components,
     pub policy: Arc<Policy>,
@@ -189,7 +188,7 @@ async fn attempt(
     let clock = &context.components.clock;
     let signed_at = clock.unix();
     slot.begin(now);
-    let attempted = context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await?;
+    let attempted = context.endpoints.send(lease, batch.as_ref(), signed_at, begin_by).await?;
     if attempted.status().is_some() {
         context.postponed.record_answer(&lease.lane);
         if let Some(judge) = &context.judge {
@@ -227,7 +226,7 @@ async fn postpone(context: &WorkerContext, slot: &AttemptSlot, lease: &Lease, sh
 }
 
 async fn give_back(context: &WorkerContext, lease: &Lease) -> Yielded {
-    match context.components.store.give_back(&lease.lane, lease.token).await {
+    match context.components.store.give_back(&[(lease.lane.clone(), lease.token)]).await {
         Ok(()) => Yielded::Ready,
         // The lane is due again when the lease expires.
         Err(_) => Yielded::NothingToDo,

@@ -59,8 +59,6 @@ pub enum Limit {
     Backlog(Progress),
     /// The period has too many events to count.
     Count,
-    /// Before storage format 7, a replay from the archive leaves out the store's older events.
-    Format { events: u64, until_ms: u64 },
 }
 
 /// Why there is no answer.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures_util::future::join;
-use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::millis;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::journal::Gap;
 use recadero_core::store::records::Endpoint;

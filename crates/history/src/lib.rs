@@ -33,7 +33,6 @@
 //! | [`Reader::events`] | only the archive has a log of all events |
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
-#![allow(missing_docs, reason = "this crate is no part of the library, and most fields' names say it")]
 
 mod answer;
 mod attempts;

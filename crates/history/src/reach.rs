@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use futures_util::future::try_join;
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::records::Endpoint;

@@ -18,7 +18,7 @@ use recadero_core::store;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::replays::{ReplayFilter, Selection, StoredCopy};
 
-use self::choice::{ArchiveReply, ArchivedPlan, Circumstances, StoredPlan};
+use self::choice::{ArchiveReply, ArchivedPlan, StoredPlan};
 use crate::reader::within;
 use crate::{Cause, Error, Extent, Limit, Missing, Reader};
 
@@ -47,14 +47,6 @@ impl ReplayPlan {
     pub fn is_estimate(&self) -> bool {
         self.filter.archived_part().is_some() && self.missing.has(Cause::NotSearched(Limit::Count))
     }
-
-    /// The events from before the archive that the storage format keeps out of this plan.
-    pub fn left_out(&self) -> Option<FurtherBack> {
-        self.missing.limits().into_iter().find_map(|limit| match limit {
-            Limit::Format { events, until_ms } => Some(FurtherBack { since_ms: until_ms, events: None, older: events }),
-            _ => None,
-        })
-    }
 }
 
 /// What the other source has of the events of a replay.
@@ -81,9 +73,7 @@ impl Reader<'_> {
             Ok(None) => ArchiveReply::NoPayloads,
             Err(error) => ArchiveReply::Unreadable(error),
         };
-        let circumstances =
-            Circumstances { dropped_gone: endpoint.dropped.gone, storage_format: self.parts.store.format() };
-        choice::choose(stored, archive, circumstances)
+        choice::choose(stored, archive, endpoint.dropped.gone)
     }
 
     /// Plans a replay from the sources that its filter names.

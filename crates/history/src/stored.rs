@@ -31,10 +31,10 @@ impl Reader<'_> {
         let mut found = Vec::new();
         let mut has_more = true;
         while has_more && found.len() < limit {
-            let events = self.parts.store.resendable(self.workspace, endpoint, after, PAGE_ROWS_MAX).await?;
-            has_more = events.len() == PAGE_ROWS_MAX;
-            after = events.last().map_or(after, |last| last.seq);
-            found.extend(events.into_iter().filter(|event| filter.matches(event)));
+            let copies = self.parts.store.stored_copies(self.workspace, endpoint, after, PAGE_ROWS_MAX).await?;
+            has_more = copies.len() == PAGE_ROWS_MAX;
+            after = copies.last().map_or(after, |last| last.event.seq);
+            found.extend(copies.into_iter().map(|copy| copy.event).filter(|event| filter.matches(event)));
         }
         found.truncate(limit);
         Ok(found)

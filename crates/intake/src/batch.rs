@@ -19,16 +19,15 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
-use recadero_core::events::event::{Event, Rejection, check_ids_of_format_3, reject_id_conflict};
+use recadero_core::events::event::{Event, Rejection, reject_id_conflict};
 use recadero_core::events::event_types::{EventTypes, PlansByType};
+use recadero_core::events::message::{Message, Tag};
 use recadero_core::events::sources::Sources;
 use recadero_core::ids::{Partition, WorkspaceId};
-use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::observe::trace::{StartedSpan, Traces};
 use recadero_core::store::Result;
 use recadero_core::store::append::{AppendOutcome, AppendStore, Appender, ReadyNotifier};
-use recadero_core::store::format::FORMAT_FOREIGN_IDS;
 
 pub(super) use self::isolate_poison::Quarantine;
 use self::parts::Parts;
@@ -62,8 +61,6 @@ pub(super) struct Decoder<'a> {
     pub(super) event_bytes_max: usize,
     pub(super) partitions: u16,
     pub(super) traces: &'a dyn Traces,
-    /// The format of the store.
-    pub(super) format: u64,
 }
 
 /// Events in the order of their queue.
@@ -227,8 +224,8 @@ impl Item {
 impl Decoder<'_> {
     /// Decodes a message. If it can never be delivered, adds it to `rejected` and returns `None`.
     pub(super) fn decode(&self, message: Message, rejected: &mut Vec<Rejected>) -> Option<Item> {
-        let decoded = message.decode_with(self.sources, self.types, self.event_bytes_max);
-        let mut event = match decoded.and_then(|event| self.in_format(event)) {
+        let decoded = message.decode(self.sources, self.types, self.event_bytes_max);
+        let mut event = match decoded {
             Ok(event) => event,
             Err(rejection) => {
                 rejected.push(Rejected { message, rejection });
@@ -256,14 +253,6 @@ impl Decoder<'_> {
             },
             copies: None,
         })
-    }
-
-    /// Refuses an event that needs a later format of the store.
-    fn in_format(&self, event: Event) -> std::result::Result<Event, Rejection> {
-        if self.format < FORMAT_FOREIGN_IDS {
-            check_ids_of_format_3(&event)?;
-        }
-        Ok(event)
     }
 }
 

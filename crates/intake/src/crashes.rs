@@ -4,10 +4,9 @@
 //! the message returns to the head of the queue. A consumer never sees the message, so it cannot reject it. All that it
 //! sees is that each subscription soon ends with an internal error.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::publisher::BrokerError;
+use recadero_core::messaging::publisher::BrokerError;
 use recadero_core::store::ephemeral::{EphemeralKey, EphemeralStore};
 
 /// What the log, the health check and `recadero doctor` say.
@@ -27,8 +26,6 @@ const CRASHES_MIN: u32 = 3;
 #[derive(Default)]
 pub(super) struct Crashes {
     count: u32,
-    /// Where `recadero doctor` finds the cause.
-    pub(super) store: Option<Arc<dyn EphemeralStore>>,
 }
 
 impl Crashes {
@@ -45,11 +42,9 @@ impl Crashes {
     pub(super) fn is_blocked(&self) -> bool {
         self.count >= CRASHES_MIN
     }
+}
 
-    /// Stores the cause for a short time. The heartbeat reports a store that fails.
-    pub(super) async fn store_cause(&self) {
-        if let Some(store) = &self.store {
-            let _ = store.put(&EphemeralKey::undeliverable_message(), LIKELY_CAUSE, PASSED_AFTER).await;
-        }
-    }
+/// Stores the cause for a short time. The heartbeat reports a store that fails.
+pub(super) async fn store_cause(store: &dyn EphemeralStore) {
+    let _ = store.put(&EphemeralKey::undeliverable_message(), LIKELY_CAUSE, PASSED_AFTER).await;
 }

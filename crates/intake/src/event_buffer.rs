@@ -2,8 +2,8 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use recadero_core::batching::fitting_prefix;
-use recadero_core::message::Message;
+use recadero_core::events::message::Message;
+use recadero_core::flow::batching::fitting_prefix;
 
 use crate::batch::{AppendContext, Decoder, Item};
 use crate::fair::FairScheduler;

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use recadero_core::broker::Broker;
+use recadero_core::messaging::broker::Broker;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::store::MembershipStore;
 use tokio::time::sleep;

@@ -11,8 +11,8 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use recadero_core::messaging::publisher::BrokerError;
 use recadero_core::observe::telemetry::{IntakeStop, Telemetry, TelemetryEvent};
-use recadero_core::publisher::BrokerError;
 use recadero_core::store::StoreError;
 
 use crate::queue_positions::QueuePositions;

@@ -17,7 +17,7 @@
 use std::num::NonZeroU16;
 use std::time::Duration;
 
-use recadero_core::backoff::Backoff;
+use recadero_core::flow::backoff::Backoff;
 use recadero_core::ids::fnv1a;
 use recadero_core::store::AppendStore;
 

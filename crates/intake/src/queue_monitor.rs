@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join3;
-use recadero_core::broker::{Broker, RejectedQueue};
+use recadero_core::messaging::broker::{Broker, RejectedQueue};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;

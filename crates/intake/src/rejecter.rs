@@ -1,4 +1,4 @@
-//! Publishes messages that can never be delivered to [`REJECTED`](recadero_core::rejects::REJECTED), in parallel with the intake.
+//! Publishes messages that can never be delivered to [`REJECTED`](recadero_core::messaging::rejects::REJECTED), in parallel with the intake.
 //!
 //! During a memory or disk alarm RabbitMQ accepts no publishes, and consuming may be the only way to end the alarm. The
 //! intake therefore never waits for a rejected message. The message stays unacknowledged until its publish is
@@ -9,7 +9,7 @@
 //! - frees no disk space behind the oldest message of a quorum queue.
 //!
 //! Beyond [`HELD_MAX`], [`HELD_BYTES_MAX`] or [`DEAD_LETTER_AFTER`], the router tells RabbitMQ to dead-letter the
-//! messages, which works during an alarm too. RabbitMQ keeps them until [`REJECTED`](recadero_core::rejects::REJECTED) exists and has
+//! messages, which works during an alarm too. RabbitMQ keeps them until [`REJECTED`](recadero_core::messaging::rejects::REJECTED) exists and has
 //! space. A message whose body was too large to keep is always dead-lettered, because only RabbitMQ has all of it.
 //!
 //! The held messages take at most a quarter of the prefetch. Those with the reason `store_error` wait only ten seconds.
@@ -23,11 +23,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use recadero_core::backoff::Backoff;
-use recadero_core::broker::Broker;
 use recadero_core::events::event::Rejection;
-use recadero_core::message::Message;
-use recadero_core::publisher::BrokerError;
+use recadero_core::events::message::Message;
+use recadero_core::flow::backoff::Backoff;
+use recadero_core::messaging::broker::Broker;
+use recadero_core::messaging::publisher::BrokerError;
 use tokio::time::{Instant, sleep_until};
 
 /// Maximum number of unpublished messages that stay unacknowledged. A quarter of the prefetch is the limit if it is

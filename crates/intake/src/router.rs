@@ -29,17 +29,16 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::backoff::Backoff;
-use recadero_core::broker::Broker;
-use recadero_core::clock::Clock;
 use recadero_core::events::event_types::{EventTypes, PlansByType};
+use recadero_core::flow::backoff::Backoff;
+use recadero_core::messaging::broker::Broker;
+use recadero_core::messaging::publisher::BrokerError;
 use recadero_core::observe::telemetry::Telemetry;
-use recadero_core::publisher::BrokerError;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{IdConflicts, Plans};
-use recadero_core::store;
 use recadero_core::store::append::{Appender, DiskSync, ReadyNotifier};
 use recadero_core::store::ephemeral::EphemeralStore;
-use recadero_core::store::{AppendStore, StoreError};
+use recadero_core::store::{self, AppendStore, StoreError};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -94,6 +93,30 @@ pub struct Options {
     pub whole_lanes_max: usize,
     /// Seeds the jitter of the delays. Must differ between routers.
     pub seed: u64,
+    /// The unique name of this process, which decides its share of the queues.
+    pub process: String,
+    /// What becomes of an event whose id is known with other content.
+    pub id_conflicts: IdConflicts,
+    /// Whether the archive gets the events that no endpoint wants.
+    pub keeps_unrouted: bool,
+}
+
+/// What a router gets from outside.
+pub struct Components {
+    /// Provides the events.
+    pub broker: Arc<dyn Broker>,
+    /// Stores them.
+    pub store: Arc<dyn AppendStore>,
+    /// Where `recadero doctor` learns of a message that RabbitMQ cannot deliver.
+    pub ephemeral_store: Arc<dyn EphemeralStore>,
+    /// Is told of lanes that became ready.
+    pub ready_notifier: Arc<dyn ReadyNotifier>,
+    /// Shared with the routers of the process's other queues.
+    pub intake_health: Arc<IntakeHealth>,
+    /// Dates rejected messages.
+    pub clock: Clock,
+    /// Receives telemetry events.
+    pub telemetry: Telemetry,
 }
 
 /// Moves events from one queue to the store.
@@ -117,9 +140,8 @@ pub struct Router {
     broker_backoff: Backoff,
     crashes: Crashes,
     intake_health: Arc<IntakeHealth>,
-    id_conflicts: IdConflicts,
+    ephemeral_store: Arc<dyn EphemeralStore>,
     clock: Clock,
-    keeps_unrouted: bool,
     /// `None` if the router never takes its queue from another one.
     priority: Option<NonZeroU16>,
 }
@@ -140,17 +162,12 @@ impl From<BrokerError> for SessionEnd {
 }
 
 impl Router {
-    /// Creates a router that reports its own intake health. For several queues, use [`Router::with_intake_health`].
-    pub fn new(
-        broker: Arc<dyn Broker>,
-        store: Arc<dyn AppendStore>,
-        ready_notifier: Arc<dyn ReadyNotifier>,
-        telemetry: Telemetry,
-        options: Options,
-    ) -> Self {
+    /// Creates a router. It does nothing until [`Router::run`].
+    pub fn new(options: Options, components: Components) -> Self {
+        let Components { broker, store, ephemeral_store, ready_notifier, intake_health, clock, telemetry } = components;
         let broker_backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(options.seed);
-        let (appender, quarantine) = (None, Quarantine::default());
-        let intake_health = Arc::new(IntakeHealth::new(1, telemetry.clone()));
+        let shares_queues = broker.queues() > 1;
+        let priority = shares_queues.then(|| priority::of(&options.process, options.queue));
         Self {
             broker,
             store,
@@ -159,67 +176,19 @@ impl Router {
             plans: PlansByType::new(&options.types, options.plans.clone()),
             routing_cache: RoutingCache::new(Arc::clone(&options.types)),
             options,
-            appender,
+            appender: None,
             stored_at: Instant::now(),
-            quarantine,
+            quarantine: Quarantine::default(),
             pause: Pause::default(),
             condition_tally: Arc::default(),
             persist_time: Duration::ZERO,
             broker_backoff,
             crashes: Crashes::default(),
+            ephemeral_store,
             intake_health,
-            id_conflicts: IdConflicts::Reject,
-            clock: Clock::system(),
-            keeps_unrouted: false,
-            priority: None,
+            clock,
+            priority,
         }
-    }
-
-    /// Sets what becomes of an event whose id is known with other content.
-    #[must_use]
-    pub fn with_id_conflicts(mut self, id_conflicts: IdConflicts) -> Self {
-        self.id_conflicts = id_conflicts;
-        self
-    }
-
-    /// Sets the clock that dates rejected messages.
-    #[must_use]
-    pub fn with_clock(mut self, clock: Clock) -> Self {
-        self.clock = clock;
-        self
-    }
-
-    /// Sets whether the archive gets the events that no endpoint wants.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_unrouted_events(mut self, are_kept: bool) -> Self {
-        self.keeps_unrouted = are_kept;
-        self
-    }
-
-    /// Sets where the router tells `recadero doctor` of a message that RabbitMQ cannot deliver.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_ephemeral_store(mut self, store: Arc<dyn EphemeralStore>) -> Self {
-        self.crashes.store = Some(store);
-        self
-    }
-
-    /// Lets this process take a share of the queues, if there are several. Its name must be unique.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_share_of_queues(mut self, process: &str) -> Self {
-        if self.broker.queues() > 1 {
-            self.priority = Some(priority::of(process, self.options.queue));
-        }
-        self
-    }
-
-    /// Shares the intake health with the routers of the process's other queues.
-    #[must_use]
-    pub fn with_intake_health(mut self, intake_health: Arc<IntakeHealth>) -> Self {
-        self.intake_health = intake_health;
-        self
     }
 
     /// Runs until `stop` is cancelled, through all failures of RabbitMQ and the store. The current batch is then
@@ -243,7 +212,7 @@ impl Router {
                 SessionEnd::Blocked => {
                     self.intake_health.release_queue(self.options.queue);
                     self.intake_health.update_broker_detail(self.options.queue, Some(crashes::LIKELY_CAUSE.to_owned()));
-                    let _ = stop.run_until_cancelled(self.crashes.store_cause()).await;
+                    let _ = stop.run_until_cancelled(crashes::store_cause(&*self.ephemeral_store)).await;
                     let _ = stop.run_until_cancelled(tokio::time::sleep(crashes::PAUSE)).await;
                 }
                 SessionEnd::Broker(error) => {
@@ -327,10 +296,7 @@ impl Router {
     ) -> Result<Session<'a>, SessionEnd> {
         let queue = self.options.queue;
         let prefetch = self.prefetch().current(&*self.store);
-        let subscribing = match priority {
-            Some(priority) => self.broker.subscribe_with_priority(queue, prefetch, priority),
-            None => self.broker.subscribe(queue, prefetch),
-        };
+        let subscribing = self.broker.subscribe(queue, prefetch, priority);
         match stop.run_until_cancelled(subscribing).await {
             None => Err(SessionEnd::Stopped),
             Some(Err(error)) => Err(SessionEnd::Broker(error)),
@@ -460,7 +426,7 @@ impl Router {
         loop {
             let sync = self.store_batch(session, &mut batch, buffer, stop).await?;
             buffer.put_back(batch.take_unfinished());
-            if self.id_conflicts == IdConflicts::Reject {
+            if self.options.id_conflicts == IdConflicts::Reject {
                 session.reject(batch.take_conflicts());
             }
             session.await_rejected().await?;
@@ -562,7 +528,7 @@ impl Router {
             pause: &self.pause,
             condition_tally: &self.condition_tally,
             whole_lanes_max: self.options.whole_lanes_max,
-            keeps_unrouted: self.keeps_unrouted,
+            keeps_unrouted: self.options.keeps_unrouted,
             persist_time: self.persist_time,
         };
         loop {
@@ -622,7 +588,7 @@ impl Router {
             pause: &self.pause,
             condition_tally: &self.condition_tally,
             whole_lanes_max: self.options.whole_lanes_max,
-            keeps_unrouted: self.keeps_unrouted,
+            keeps_unrouted: self.options.keeps_unrouted,
             persist_time: self.persist_time,
         }
     }
@@ -634,7 +600,6 @@ impl Router {
             event_bytes_max: self.options.event_bytes_max,
             partitions: self.options.partitions,
             traces: self.telemetry.traces(),
-            format: self.store.append_format(),
         }
     }
 }

@@ -9,13 +9,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::backoff::Backoff;
-use recadero_core::broker::{Broker, Subscription};
-use recadero_core::clock::Clock;
 use recadero_core::events::event_types::UnknownEventTypes;
-use recadero_core::message::Message;
+use recadero_core::events::message::Message;
+use recadero_core::flow::backoff::Backoff;
+use recadero_core::messaging::broker::{Broker, Subscription};
+use recadero_core::messaging::publisher::{BrokerError, OutgoingMessage};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
-use recadero_core::publisher::{BrokerError, OutgoingMessage};
+use recadero_core::process::clock::Clock;
 use recadero_core::store::StoreError;
 use recadero_core::store::append::DiskSync;
 use tokio::time::{Instant, sleep_until, timeout};

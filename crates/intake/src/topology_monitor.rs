@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use recadero_core::broker::{Broker, TopologyStatus};
+use recadero_core::messaging::broker::{Broker, TopologyStatus};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 
 /// The time between two checks. A loss is restored within ten seconds even if one check fails.

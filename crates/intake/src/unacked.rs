@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use recadero_core::message::Tag;
+use recadero_core::events::message::Tag;
 
 /// The unacknowledged messages of a subscription, oldest first, and whether each is settled. Bounded by the prefetch.
 #[derive(Default)]

@@ -7,7 +7,7 @@
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesOrdered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use recadero_core::message::Tag;
+use recadero_core::events::message::Tag;
 use recadero_core::store::Result;
 use recadero_core::store::append::DiskSync;
 

@@ -7,14 +7,15 @@
 //! Rejected: running `recadero dev` without a broker, which would exercise different code from production.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use recadero_core::broker::{Broker, QueueDepth, Subscription};
-use recadero_core::message::{Message, Tag};
-use recadero_core::publisher::{BrokerError, OUTCOMES, OutgoingMessage, Publisher};
-use recadero_core::rejects::{
+use recadero_core::events::message::{Message, Tag};
+use recadero_core::messaging::broker::{Broker, QueueDepth, Subscription};
+use recadero_core::messaging::publisher::{BrokerError, OUTCOMES, OutgoingMessage, Publisher};
+use recadero_core::messaging::rejects::{
     DEATH_REASON_HEADER, DEATH_REJECTED, REJECTED, RejectedMessages, ReplayError, ReplayFilter, ReplayResult, id,
     restore,
 };
@@ -28,10 +29,6 @@ pub(crate) const KEPT_MAX: usize = 1000;
 /// An in-process broker. Clones share the same state.
 #[derive(Clone)]
 pub struct LocalBroker(Arc<Shared>);
-
-// The library promises unwind safety, which a lock of `parking_lot` does not imply.
-impl std::panic::RefUnwindSafe for LocalBroker {}
-impl std::panic::UnwindSafe for LocalBroker {}
 
 struct Shared {
     exchange: String,
@@ -83,7 +80,12 @@ impl Broker for LocalBroker {
         Ok(())
     }
 
-    async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
+    async fn subscribe(
+        &self,
+        queue: usize,
+        prefetch: u16,
+        _: Option<NonZeroU16>,
+    ) -> Result<Box<dyn Subscription>, BrokerError> {
         if queue != 0 {
             return Err(BrokerError::Refused(format!("queue {queue} does not exist")));
         }
@@ -299,12 +301,12 @@ mod tests {
     async fn unacknowledged_messages_are_redelivered_in_order() {
         let broker = LocalBroker::new("events");
         publish(&broker, 5).await;
-        let mut first = broker.subscribe(0, 4).await.unwrap();
+        let mut first = broker.subscribe(0, 4, None).await.unwrap();
         let taken = first.next(10).await.unwrap();
         assert_eq!(bodies(&taken), ["0", "1", "2", "3"], "limited by the prefetch");
         first.ack(taken[0].tag).await.unwrap();
         assert_eq!(bodies(&first.next(10).await.unwrap()), ["4"]);
-        let mut second = broker.subscribe(0, 4).await.unwrap();
+        let mut second = broker.subscribe(0, 4, None).await.unwrap();
         assert!(
             tokio::time::timeout(std::time::Duration::from_millis(20), second.next(1)).await.is_err(),
             "not active"

@@ -30,8 +30,8 @@ mod state;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
-use recadero_core::clock::Clock;
 use recadero_core::memory_pressure::report::Footprint;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
 
 use self::state::State;

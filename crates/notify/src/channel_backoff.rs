@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use recadero_core::backoff::Backoff;
+use recadero_core::flow::backoff::Backoff;
 use recadero_core::reporting::notice::Channel;
 use tokio::time::Instant;
 

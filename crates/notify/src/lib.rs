@@ -24,7 +24,6 @@ mod channel_backoff;
 pub mod mail;
 pub mod outcome;
 mod owner_pace;
-#[doc(hidden)]
 pub mod share;
 pub mod smtp;
 pub mod urls;
@@ -38,14 +37,14 @@ use channel_backoff::ChannelBackoff;
 use futures_util::future::join_all;
 use owner_pace::OwnerPace;
 use recadero_core::attempts::attempt::Shortage;
-use recadero_core::backoff::Backoff;
+use recadero_core::flow::backoff::Backoff;
 use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::{NoticeOutcome, Telemetry, TelemetryEvent};
 use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
-use recadero_core::store::notice_status::NoticeStatus;
+use recadero_core::store::notice_status::{self, NoticeStatus};
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NOTICE_PAUSE_MAX, NoticeResult};
-use recadero_core::store::{Store, StoreError, notice_status};
-use share::{Everything, Share};
+use recadero_core::store::{Store, StoreError};
+use share::Share;
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
 
@@ -172,19 +171,8 @@ impl NotificationChannels {
 ///
 /// After `stop` it finishes the notices that are being sent, records their results and returns the other leased
 /// notices. This takes about 55 seconds at worst, if the store hangs.
+/// It leaves the partitions outside its share to other notifiers.
 pub async fn run(
-    partitions: u16,
-    store: Arc<dyn Store>,
-    channels: NotificationChannels,
-    telemetry: Telemetry,
-    stop: CancellationToken,
-) {
-    run_with_share(partitions, &Everything, store, channels, telemetry, stop).await;
-}
-
-/// Like [`run`], but leaves the partitions outside its share to other notifiers.
-#[doc(hidden)]
-pub async fn run_with_share(
     partitions: u16,
     share: &dyn Share,
     store: Arc<dyn Store>,

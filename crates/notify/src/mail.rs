@@ -43,15 +43,6 @@ impl EmailWriter {
         self.email(notice).await.map_err(|error| error.to_string())
     }
 
-    /// Writes the text for a notice to a URL.
-    ///
-    /// # Errors
-    ///
-    /// As for [`EmailWriter::write`].
-    pub async fn write_body(&self, notice: &Notice) -> Result<EmailBody, String> {
-        self.text(notice).await.map_err(|error| error.to_string())
-    }
-
     /// [`Self::write`], with the store's error.
     pub(crate) async fn email(&self, notice: &Notice) -> Result<Option<(Vec<String>, EmailBody)>, StoreError> {
         if notice.kind == NoticeKind::Confirmation {

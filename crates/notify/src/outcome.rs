@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
-use recadero_core::publisher::{OutgoingMessage, Publisher};
+use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
 use recadero_core::reporting::audit::{Actor, ActorKind, AuditAction, AuditEntry};
 use recadero_core::reporting::notice::{Notice, NoticeKind};
 use serde::Serialize;
@@ -114,7 +114,7 @@ fn audit_body(notice: &Notice, entry: &AuditEntry) -> Bytes {
     let message = AuditMessage {
         kind: &routing_key(entry.action),
         id: &entry.id,
-        at: recadero_core::clock::rfc3339(notice.at_ms),
+        at: recadero_core::process::clock::rfc3339(notice.at_ms),
         actor: AuditActor {
             kind: entry.actor.kind.as_str(),
             token: entry.actor.token.as_deref(),
@@ -164,7 +164,7 @@ pub fn example_message(kind: NoticeKind, reason: &str) -> Bytes {
 pub(super) fn body(notice: &Notice) -> Bytes {
     let outcome = Outcome {
         kind: notice.kind.as_str(),
-        at: recadero_core::clock::rfc3339(notice.at_ms),
+        at: recadero_core::process::clock::rfc3339(notice.at_ms),
         workspace: notice.workspace.as_str(),
         endpoint: notice.endpoint.as_str(),
         event: notice.event.as_ref().map(|event| event.as_str()),

@@ -7,8 +7,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use recadero_core::flow::rate_limiter::{Rate, RateLimiter};
 use recadero_core::ids::WorkspaceId;
-use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::reporting::notice::Channel;
 use tokio::time::Instant;
 

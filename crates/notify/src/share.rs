@@ -7,7 +7,7 @@
 //! poll every partition anyway.
 
 use recadero_core::ids::Partition;
-use recadero_core::roles::{Census, Role};
+use recadero_core::process::roles::{Census, Role};
 
 /// The part of the polls that falls to one notifier.
 pub trait Share: Send + Sync {
@@ -16,17 +16,6 @@ pub trait Share: Send + Sync {
 
     /// Asks the other notifiers to poll all partitions for a while.
     fn call_for_help(&self);
-}
-
-/// The share of a notifier that relies on no other.
-pub(crate) struct Everything;
-
-impl Share for Everything {
-    fn polls(&self, _: Partition) -> bool {
-        true
-    }
-
-    fn call_for_help(&self) {}
 }
 
 /// Whether every partition is polled if notifiers follow their deliverers.
@@ -48,7 +37,7 @@ pub fn may_follow_deliverers(census: Census) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::roles::Roles;
+    use recadero_core::process::roles::Roles;
 
     use super::*;
 

@@ -1,11 +1,12 @@
 //! Sends notices over slow and broken channels, on virtual time.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use parking_lot::Mutex;
-use recadero_core::clock::{Clock, TimeSource};
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::process::clock::{Clock, TimeSource};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::Config;
 use recadero_core::store::{AdminStore, OutboxStore};
@@ -13,6 +14,17 @@ use recadero_memory::store::MemoryStore;
 use tokio::time::{Instant, sleep};
 
 use super::*;
+
+/// The share of a notifier that relies on no other.
+struct Everything;
+
+impl Share for Everything {
+    fn polls(&self, _: Partition) -> bool {
+        true
+    }
+
+    fn call_for_help(&self) {}
+}
 
 struct Virtual(Instant);
 
@@ -64,7 +76,7 @@ async fn disable_endpoints(store: &MemoryStore, workspace: &str, numbers: Range<
     for number in numbers {
         let endpoint = EndpointId::trusted(format!("ep_{number}"));
         store.put_endpoint(&workspace, &endpoint, &config).await.unwrap();
-        assert!(store.disable(&workspace, &endpoint).await.unwrap());
+        assert!(store.disable(&workspace, &endpoint).await.unwrap().is_some());
     }
 }
 
@@ -74,7 +86,7 @@ fn notifier(
     stop: &CancellationToken,
 ) -> impl Future<Output = ()> + use<> {
     let channels = NotificationChannels { amqp: Some(channel.clone()), mail: None, urls: Vec::new() };
-    run(1, Arc::new(store.clone()), channels, Telemetry::default(), stop.clone())
+    run(1, &Everything, Arc::new(store.clone()), channels, Telemetry::default(), stop.clone())
 }
 
 #[tokio::test(start_paused = true)]
@@ -155,14 +167,14 @@ async fn notices_of_an_endpoint_arrive_in_order_also_after_a_failure() {
         let channel = Arc::new(RecoveringChannel(Mutex::new((failures_at_start, Vec::new()))));
         let stop = CancellationToken::new();
         let channels = NotificationChannels { amqp: Some(channel.clone()), mail: None, urls: Vec::new() };
-        let running = run(1, Arc::new(store.clone()), channels, Telemetry::default(), stop.clone());
+        let running = run(1, &Everything, Arc::new(store.clone()), channels, Telemetry::default(), stop.clone());
         tokio::join!(running, async {
             if sent_before > 0 {
                 sleep(Duration::from_millis(500)).await;
                 channel.0.lock().0 = failures;
             }
             for epoch in (2..12).step_by(2) {
-                store.enable(&workspace, &endpoint, false).await.unwrap();
+                store.enable_fully(&workspace, &endpoint, false).await.unwrap();
                 store.disable(&workspace, &endpoint).await.unwrap();
                 recorded.push(format!("enabled-ep_0-{epoch}"));
                 recorded.push(format!("disabled-ep_0-{}", epoch + 1));
@@ -182,7 +194,7 @@ async fn support_sees_whether_the_owner_was_notified() {
     let channels = NotificationChannels { amqp: None, mail: Some(mail.clone()), urls: Vec::new() };
     let stop = CancellationToken::new();
     assert_eq!(status().await, None);
-    tokio::join!(run(1, Arc::new(store.clone()), channels, Telemetry::default(), stop.clone()), async {
+    tokio::join!(run(1, &Everything, Arc::new(store.clone()), channels, Telemetry::default(), stop.clone()), async {
         sleep(Duration::from_millis(500)).await;
         assert_eq!(status().await, Some(NoticeStatus::Failed));
         sleep(Duration::from_secs(60)).await;
@@ -214,7 +226,7 @@ async fn sent_beside_a_thousand_failures(failure: SendFailure) -> (usize, usize)
         urls: Vec::new(),
     };
     let stop = CancellationToken::new();
-    tokio::join!(run(1, Arc::new(store), channels, Telemetry::default(), stop.clone()), async {
+    tokio::join!(run(1, &Everything, Arc::new(store), channels, Telemetry::default(), stop.clone()), async {
         sleep(Duration::from_secs(10)).await;
         stop.cancel();
     });
@@ -238,7 +250,7 @@ async fn the_e_mails_of_a_workspace_are_rate_limited() {
     let store = store_with_disabled(200).await;
     let (mail, stop) = (SlowChannel::new(Duration::ZERO), CancellationToken::new());
     let channels = NotificationChannels { amqp: None, mail: Some(mail.clone()), urls: Vec::new() };
-    tokio::join!(run(1, Arc::new(store), channels, Telemetry::default(), stop.clone()), async {
+    tokio::join!(run(1, &Everything, Arc::new(store), channels, Telemetry::default(), stop.clone()), async {
         sleep(Duration::from_secs(20)).await;
         assert_eq!(mail.sent_counts().len(), 60);
         sleep(Duration::from_secs(600)).await;
@@ -279,7 +291,7 @@ async fn a_notifier_sends_the_notices_of_its_share_and_calls_for_help_while_one_
         let channel = SlowChannel::new(Duration::from_millis(send_ms));
         let channels = NotificationChannels { amqp: Some(channel.clone()), ..NotificationChannels::default() };
         let stop = CancellationToken::new();
-        let running = run_with_share(64, &share, Arc::new(store), channels, Telemetry::default(), stop.clone());
+        let running = run(64, &share, Arc::new(store), channels, Telemetry::default(), stop.clone());
         tokio::join!(running, async {
             sleep(Duration::from_secs(60)).await;
             stop.cancel();

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use recadero_core::clock::Clock;
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::{Channel, Notice};
 use recadero_core::webhook::Sender;
 use recadero_core::webhook::notice_post::{NoticePost, PostFailure};

@@ -12,17 +12,16 @@ pub(crate) mod writers;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::routing::route::{Route, Routing, next_routing_version};
 use recadero_core::settings::pace::{Pace, Rate};
-use recadero_core::store::format::FORMAT_IMPORTS;
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::records::{
-    AttemptRow, Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, StatusChange, Switch,
-    Switched, TEST_REPEAT_ROWS, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+    AttemptRow, Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, StatusChange,
+    TEST_REPEAT_ROWS, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
 use recadero_core::store::scans::{Discard, Enabling};
@@ -53,20 +52,21 @@ impl AdminStore for RedisStore {
         self.replicated([self.partition(&log_of(workspace))], async |_| Ok(())).await
     }
 
-    async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
-        self.put_workspace_over(workspace, record, &|_| true).await.map(drop)
-    }
-
     async fn put_workspace_if(
         &self,
         workspace: &WorkspaceId,
         expected: Option<&Workspace>,
         record: &Workspace,
     ) -> Result<bool> {
-        let is_expected = |stored: Option<&str>| {
-            stored.and_then(|json| serde_json::from_str::<Workspace>(json).ok()).as_ref() == expected
+        let put = |store: Self| async move {
+            let stored =
+                store.writers.change(workspace, || store.try_put_workspace(workspace, expected, record)).await?;
+            for route in &stored.to_apply {
+                store.apply_workspace(workspace, &route.endpoint, stored.regains_webhooks).await?;
+            }
+            Ok(stored.is_written)
         };
-        self.put_workspace_over(workspace, record, &is_expected).await
+        self.change(StoreOperation::PutWorkspace, self.partition(workspace), put).await
     }
 
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>> {
@@ -93,12 +93,7 @@ impl AdminStore for RedisStore {
         self.delete(StoreOperation::DeleteEndpoint, workspace, Some(endpoint)).await
     }
 
-    async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
-        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
-        Ok(switched.map(|switched| switched.discarded))
-    }
-
-    async fn enable_within(
+    async fn enable(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
@@ -136,28 +131,14 @@ impl AdminStore for RedisStore {
         self.change_step(workspace, Scan::Move, StoreOperation::HandOver, step).await
     }
 
-    async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
-        Ok(self.switch(workspace, endpoint, Switch::Disable).await?.is_some())
-    }
-
-    async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
-        let partition = self.partition(workspace);
-        match to {
-            Switch::Enable { discard } => {
-                let enabling = self.enable_in_steps(workspace, endpoint, discard, Duration::MAX).await?;
-                Ok(enabling.map(|enabling| enabling.switched))
-            }
-            Switch::Disable => {
-                let call = self.endpoint_call(workspace, endpoint, &Disable {});
-                let change = match self.run_change(StoreOperation::Disable, partition, &call).await? {
-                    SwitchCode::Status => StatusChange::Status,
-                    SwitchCode::Reason => StatusChange::Reason,
-                    SwitchCode::Nothing => StatusChange::Nothing,
-                    SwitchCode::Missing => return Ok(None),
-                };
-                Ok(Some(Switched { change, discarded: 0 }))
-            }
-        }
+    async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<StatusChange>> {
+        let call = self.endpoint_call(workspace, endpoint, &Disable {});
+        Ok(match self.run_change(StoreOperation::Disable, self.partition(workspace), &call).await? {
+            SwitchCode::Status => Some(StatusChange::Status),
+            SwitchCode::Reason => Some(StatusChange::Reason),
+            SwitchCode::Nothing => Some(StatusChange::Nothing),
+            SwitchCode::Missing => None,
+        })
     }
 
     async fn resend(
@@ -197,9 +178,6 @@ struct StoredWorkspace {
     regains_webhooks: bool,
 }
 
-/// Says whether a workspace's stored record, as JSON, may be replaced.
-type MayReplace<'a> = &'a (dyn Fn(Option<&str>) -> bool + Sync);
-
 /// The routing of a workspace, as it is stored, and the version that a change gives it.
 struct RoutingToChange {
     routing: Routing,
@@ -216,29 +194,11 @@ struct Deletion {
 
 /// The methods that begin with `try_` return `None` if what they have read has changed before they write.
 impl RedisStore {
-    /// Returns whether the record was written.
-    async fn put_workspace_over(
-        &self,
-        workspace: &WorkspaceId,
-        record: &Workspace,
-        may_replace: MayReplace<'_>,
-    ) -> Result<bool> {
-        let put = |store: Self| async move {
-            let stored =
-                store.writers.change(workspace, || store.try_put_workspace(workspace, record, may_replace)).await?;
-            for route in &stored.to_apply {
-                store.apply_workspace(workspace, &route.endpoint, stored.regains_webhooks).await?;
-            }
-            Ok(stored.is_written)
-        };
-        self.change(StoreOperation::PutWorkspace, self.partition(workspace), put).await
-    }
-
     async fn try_put_workspace(
         &self,
         workspace: &WorkspaceId,
+        expected: Option<&Workspace>,
         record: &Workspace,
-        may_replace: MayReplace<'_>,
     ) -> Result<Option<StoredWorkspace>> {
         let RoutingToChange { mut routing, stored, next_version } = self.routing_to_change(workspace).await?;
         let read_version = routing.version;
@@ -249,7 +209,8 @@ impl RedisStore {
             routing.plan = Some(record.plan.clone());
         }
         let previous = self.workspace_field(workspace, "record").await?;
-        if !may_replace(previous.as_deref()) {
+        let found = previous.as_deref().and_then(|json| serde_json::from_str::<Workspace>(json).ok());
+        if found.as_ref() != expected {
             return Ok(Some(StoredWorkspace::default()));
         }
         let previous = previous.unwrap_or_default();
@@ -274,8 +235,7 @@ impl RedisStore {
         config: &Config,
     ) -> Result<Option<PutResult>> {
         // The limit on conditions needs all routes.
-        let only_adds =
-            config.version == 1 && config.conditions.is_empty() && self.registration.format() >= FORMAT_IMPORTS;
+        let only_adds = config.version == 1 && config.conditions.is_empty();
         let RoutingReply { text, version_to_add_to, now_ms } = self.stored_routing(workspace, only_adds).await?;
         let routing = RoutingText::parse(&text)?;
         let generations = self.generations(workspace, endpoint).await?;

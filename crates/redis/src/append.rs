@@ -12,11 +12,11 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::try_join_all;
-use recadero_core::batching::fitting_prefix;
+use recadero_core::flow::batching::fitting_prefix;
 use recadero_core::ids::{EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::routing::route::Routing;
-use recadero_core::sha256;
+use recadero_core::security::sha256;
 use recadero_core::store::append::{
     Append, AppendOptions, AppendStore, Appended, Appender, DiskSync, MemoryUsage, ReservedPermits,
 };
@@ -218,10 +218,6 @@ impl RedisAppender {
 
 #[async_trait]
 impl Appender for RedisAppender {
-    async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
-        self.append_with(events, permits, &AppendOptions::default()).await
-    }
-
     async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
         let mut commands = redis::Pipeline::with_capacity(workspaces.len());
         for workspace in workspaces {
@@ -240,12 +236,7 @@ impl Appender for RedisAppender {
         }
     }
 
-    async fn append_with(
-        &self,
-        events: &[Append],
-        permits: ReservedPermits,
-        options: &AppendOptions,
-    ) -> Result<Appended> {
+    async fn append(&self, events: &[Append], permits: ReservedPermits, options: &AppendOptions) -> Result<Appended> {
         let append = async {
             self.check_server().await?;
             self.check_limit(events).await?;

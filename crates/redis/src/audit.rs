@@ -3,9 +3,9 @@
 pub(crate) mod scripts;
 
 use async_trait::async_trait;
-use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::audit::{AuditAction, AuditEntry};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AuditRow, AuditStore};
 use recadero_core::store::seek::Seek;

@@ -6,9 +6,9 @@ pub(crate) mod scripts;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::clock::millis;
 use recadero_core::ids::{Partition, fnv1a};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::ephemeral::{EphemeralKey, EphemeralStore};
 

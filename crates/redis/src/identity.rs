@@ -62,7 +62,6 @@ impl Check {
 impl RedisStore {
     /// Compares all partitions with what is known of them, and gives an identity to those of a new store. Call it before
     /// anything uses the data. Partitions that do not answer are left to later checks.
-    #[doc(hidden)]
     pub async fn check_data(&self) {
         self.check_identities(false).await;
     }

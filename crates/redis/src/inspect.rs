@@ -7,8 +7,8 @@ mod missing;
 
 use std::time::Duration;
 
-use recadero_core::clock::{Clock, millis};
 use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::process::clock::{Clock, millis};
 use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, ServerErrorKind};
 use tokio::time::Instant;
@@ -21,9 +21,9 @@ use crate::durability::{Check, Durability};
 use crate::encryption::check_stored_keys;
 use crate::membership::format::StoredFormat;
 use crate::open::{Options, UNUSED_DELIVERER};
-use crate::schema::SCHEMA_VERSION;
 use crate::schema::keys::Keys;
 use crate::{maintenance::memory, replication};
+use recadero_core::store::format::FORMAT_NEWEST;
 
 const SUBJECT: &str = "redis";
 
@@ -102,9 +102,7 @@ impl Inspector {
             }
         }
         if options.policy.backlog_borrow {
-            let stored = StoredFormat::read(&mut self.connection, &self.keys).await.ok().flatten();
-            let format = stored.unwrap_or(StoredFormat::UNUSED).format();
-            self.findings.push(memory_findings::of_borrowing(has_memory_limit, format));
+            self.findings.push(memory_findings::of_borrowing(has_memory_limit));
         } else {
             self.findings.push(memory_findings::of_strict_limits());
         }
@@ -143,7 +141,7 @@ impl Inspector {
         stored.check_start()?;
         stored.check_partitions(partitions)?;
         self.add(Severity::Ok, "the stored data fits this release and its options");
-        let format = format!("the store has format {}, and the newest is {SCHEMA_VERSION}", stored.format());
+        let format = format!("the store has format {}, and the newest is {FORMAT_NEWEST}", stored.format());
         match stored.pending() {
             Some(step) => self.add(Severity::Warning, format!("{format}; {}", step.advice())),
             None => self.add(Severity::Ok, format),
@@ -151,7 +149,7 @@ impl Inspector {
         let Self { connection, keys, findings, .. } = self;
         findings.extend(installation::of_data(connection, options).await?);
         let now = server_time(connection, redis::cmd("TIME")).await.unwrap_or_else(|| clock.unix());
-        findings.extend(installation::of_roles(connection, keys, stored.format(), millis(now)).await?);
+        findings.extend(installation::of_roles(connection, keys, millis(now)).await?);
         findings.extend(installation::of_blocked_queue(connection, keys, partitions).await?);
         findings.extend(installation::of_ignored_types(connection, keys, partitions).await?);
         Ok(())

@@ -11,7 +11,6 @@ use async_trait::async_trait;
 use futures_util::future::join_all;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
-use recadero_core::store::format::FORMAT_WORKSPACE_CUTS;
 use recadero_core::store::journal::{
     ArchiveLink, ArchivedResend, Erasure, Filed, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart,
     JournalStatus, JournalStore, LinkState, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
@@ -97,17 +96,13 @@ impl JournalStore for RedisStore {
         Ok(part)
     }
 
-    async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
-        self.read_slice(partition, first, None).await
-    }
-
-    async fn read_journal_for(
+    async fn read_journal_slice(
         &self,
         partition: Partition,
         first: Option<u64>,
-        workspaces: &BTreeSet<WorkspaceId>,
+        only: Option<&BTreeSet<WorkspaceId>>,
     ) -> Result<JournalSlice> {
-        self.read_slice(partition, first, Some(workspaces)).await
+        self.read_slice(partition, first, only).await
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
@@ -140,9 +135,6 @@ impl JournalStore for RedisStore {
     }
 
     async fn sample_journal(&self, partition: Partition) -> Result<Vec<(WorkspaceId, u64)>> {
-        if self.registration.format() < FORMAT_WORKSPACE_CUTS {
-            return Ok(Vec::new());
-        }
         let call = self.call(&SampleJournal { partition: self.journal_keys(partition), limit: SAMPLED_RECORDS });
         let sample = self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
         Ok(sample.into_iter().map(|element| (element.workspace, element.bytes)).collect())
@@ -195,9 +187,6 @@ impl RedisStore {
         exists.arg(self.keys.of_partition(partition, "journal"));
         if self.is_archiving() || self.connections.send(&exists).await? == Value::Int(0) {
             return Ok(());
-        }
-        if self.registration.format() < FORMAT_WORKSPACE_CUTS {
-            return self.cut_journal(partition, 0).await.map(drop);
         }
         self.cut_journal_of(workspace, 0).await.map(drop)
     }

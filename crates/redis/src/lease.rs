@@ -12,9 +12,9 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use recadero_core::attempts::batch::BatchLimits;
-use recadero_core::clock::millis;
 use recadero_core::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
     CachedConfig, Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, LEASE_MARGIN, Lease, LeaseStore,
@@ -51,11 +51,7 @@ impl LeaseStore for RedisStore {
         self.timed(StoreOperation::Due, find).await
     }
 
-    async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
-        self.claim_cached(requests, &mut vec![None; requests.len()]).await
-    }
-
-    async fn claim_cached(&self, requests: &[ClaimRequest], cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
+    async fn claim(&self, requests: &[ClaimRequest], cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
         self.timed(StoreOperation::Claim, self.claim_lanes(requests, cache)).await
     }
 
@@ -79,11 +75,7 @@ impl LeaseStore for RedisStore {
         self.timed(StoreOperation::Commit, commit).await
     }
 
-    async fn give_back(&self, lane: &LaneId, token: Token) -> Result<()> {
-        self.give_back_all(&[(lane.clone(), token)]).await
-    }
-
-    async fn give_back_all(&self, leases: &[(LaneId, Token)]) -> Result<()> {
+    async fn give_back(&self, leases: &[(LaneId, Token)]) -> Result<()> {
         for leases in distinct_lanes(leases, |(lane, _)| lane) {
             let (frame, order) = self.lanes_in_order(leases, |(lane, _)| lane);
             let tokens = order.iter().map(|at| Bytes::copy_from_slice(&token_bytes(leases[*at].1))).collect();
@@ -113,7 +105,6 @@ impl LeaseStore for RedisStore {
 
 impl RedisStore {
     /// Lets claims and commits take their general paths instead of the fast path. Tests compare the data that both leave.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_fast_paths(self) -> Self {
         Self { tries_fast_paths: false, ..self }
@@ -189,7 +180,7 @@ impl RedisStore {
             ClaimCode::Leased => {}
         }
         let lease = LeaseReply::decode(&mut &lease[..]).ok_or_else(|| corrupt("a lease"))?;
-        let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
+        let stored = StoredEvent::decode_shared_body(&metadata, body, shared_body)?;
         let event = self.published_event(&request.lane.workspace, stored)?;
         let known = cached.as_ref().map(|cached| &cached.config).or(request.config.as_ref());
         let config = match known {

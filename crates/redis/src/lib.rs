@@ -38,19 +38,19 @@
 //! Two releases share the data during an upgrade. What the previous one does with an addition decides whether the
 //! addition needs a new format:
 //!
-//! | addition | from format 4 on | the release of format 3 |
-//! |---|---|---|
-//! | a key or a hash field | keeps it | keeps it |
-//! | a JSON field, or one at the end of a stored binary record | keeps it | loses it at the next write |
-//! | a word at the end of an event's metadata, beginning with a letter | keeps it | skips the event |
-//! | a reason, an action or a channel | leaves out that row | fails to read the list |
+//! | addition | the previous release |
+//! |---|---|
+//! | a key or a hash field | keeps it |
+//! | a JSON field, or one at the end of a stored binary record | keeps it |
+//! | a word at the end of an event's metadata, beginning with a letter | keeps it |
+//! | a reason, an action or a channel | leaves out that row |
 //!
 //! # Write a migration
 //!
-//! 1. Raise `FORMAT_NEWEST` in `crates/core/src/store/format.rs`, once per release.
+//! 1. Once per release, raise `FORMAT_NEWEST` and `FORMAT_PREVIOUS` in `crates/core/src/store/format.rs`. Delete the checks
+//!    for the format that is no longer served, but no reader of its records.
 //! 2. Write the new data only if `store.format()` allows it, and keep reading the old. A request calls
-//!    `Service::require_format`. An option warns at the start and stays off. List the feature in
-//!    `docs/operations/upgrades.md`.
+//!    `Service::require_format`. An option warns at the start and stays off. List the feature in the changelog.
 //! 3. If old data can stay where it is, `migrate` already raises the number. Otherwise add a step to `Migration::run`,
 //!    as for format 1: bounded reads, writes through a `Writer`, and a comparison of counts before the number is set.
 //! 4. Add a dump of the previous release to `tests/releases`, and run `tests/tools/upgrade` against it.
@@ -90,13 +90,12 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use recadero_core::clock::Clock;
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::leases::clock_steps::ClockWatch;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_NEWEST};
 use recadero_core::store::{AppendStore, Result};
 use redis::Cmd;
 use tokio_util::sync::DropGuard;
@@ -111,16 +110,13 @@ pub use self::encryption::reencrypt::Rotation;
 pub use self::encryption::{Encryption, EncryptionKey};
 use self::failures::Failures;
 use self::identity::Identities;
-#[doc(hidden)]
 pub use self::identity::adoption::Adoption;
-#[doc(hidden)]
 pub use self::identity::survey::{Survey, survey};
 pub use self::inspect::{MissingSettings, inspect, missing_settings};
 use self::maintenance::borrowing::LimitReadings;
 use self::membership::format::Registration;
 pub use self::open::Options;
 use self::replication::Replication;
-pub use self::schema::SCHEMA_VERSION;
 use self::schema::keys::Keys;
 use self::scripts::Call;
 use self::scripts::arguments::{Context, Key};
@@ -134,8 +130,8 @@ pub struct RedisStore {
     keys: Keys,
     connections: ConnectionPool,
     policy: Arc<Policy>,
-    /// The policy as scripts read it, for each format: without the archive, and with it.
-    policy_arguments: Arc<[[Bytes; 2]]>,
+    /// The record `policy`, without and with journals.
+    policy_arguments: [Bytes; 2],
     partitions: u16,
     encryption: Encryption,
     registration: Registration,
@@ -173,15 +169,13 @@ impl RedisStore {
     /// What the included files of a script read.
     fn context(&self) -> Context {
         let now = self.script_clock.as_ref().map_or_else(Bytes::new, |clock| clock.unix_ms().to_string().into());
-        let format = self.registration.format().min(FORMAT_NEWEST);
-        let policy = self.policy_arguments[format as usize][usize::from(self.is_archiving())].clone();
+        let policy = self.policy_arguments[usize::from(self.is_archiving())].clone();
         Context { now, policy, frame: Bytes::new() }
     }
 
     /// Whether scripts write journals. All processes do while one has an archive, so that it misses nothing.
     fn is_archiving(&self) -> bool {
-        let is_wanted = self.policy.archive.is_some() || self.registration.archive_since_ms().is_some();
-        is_wanted && self.registration.format() >= FORMAT_ARCHIVE
+        self.policy.archive.is_some() || self.registration.archive_since_ms().is_some()
     }
 
     fn frame<'a>(&self) -> Frame<'a> {

@@ -7,7 +7,7 @@ pub(crate) mod scripts;
 use async_trait::async_trait;
 use recadero_core::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
-use recadero_core::roles::Census;
+use recadero_core::process::roles::Census;
 use recadero_core::store::Result;
 use recadero_core::store::journal::JournalStore;
 use recadero_core::store::membership::MembershipStore;

@@ -1,6 +1,6 @@
 //! Brings stored data to the newest format.
 //!
-//! - From format 3 or later, only the number in `meta` changes. Events flow meanwhile.
+//! - From format 3 or later, only the number in `meta` changes. Processes of this release can run meanwhile.
 //! - From format 1, all data is copied to new keys while no process runs. The old keys stay until
 //!   [`Migration::remove_old_keys`]. A run keeps no progress: it removes what an earlier one has copied, and starts again.
 //!   So it can be killed at any point, and the old release may have run in between.
@@ -44,10 +44,10 @@ use crate::connection::{Connection, Connector, server_checks};
 use crate::durability::Check;
 use crate::durability::disk_sync::DiskSyncs;
 use crate::encryption::{Encryption, check_stored_keys, register_key};
-use crate::membership::format::{OldKeysState, StoredFormat, check_served};
+use crate::membership::format::{FORMAT_OLDEST_IN_PLACE, OldKeysState, StoredFormat, check_served};
 use crate::replication::Replication;
-use crate::schema::SCHEMA_VERSION;
 use crate::schema::keys::Keys;
+use recadero_core::store::format::FORMAT_NEWEST;
 
 /// The number of partitions that are converted at the same time, so that round trips overlap.
 const PARTITIONS_AT_ONCE: usize = 4;
@@ -91,7 +91,6 @@ pub struct Plan {
 
 /// How far a step of a migration is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum Progress {
     LookingForOldProcesses,
     RemovingPartialCopy,
@@ -159,7 +158,7 @@ impl Migration {
             plan.copy = Some(self.count_roughly(&old_keys).await?);
             plan.memory = self.memory_needs(&old_keys).await?;
         }
-        if format < SCHEMA_VERSION {
+        if format < FORMAT_NEWEST {
             report(Progress::LookingForOldProcesses);
             plan.old_processes = self.look_for_old_processes(format).await?;
         }
@@ -175,7 +174,7 @@ impl Migration {
         if let Some(obstacle) = plan.obstacles(decisions).into_iter().next() {
             return Err(StoreError::Refused(obstacle));
         }
-        if plan.format == SCHEMA_VERSION {
+        if plan.format == FORMAT_NEWEST {
             return Ok(None);
         }
         self.replication.observe(&self.connector, &self.connection, true).await?;
@@ -219,11 +218,13 @@ impl Migration {
         let refusal = match (stored.format(), stored.old_keys) {
             (format_1::FORMAT, OldKeysState::Removing | OldKeysState::Removed) => {
                 let meta = self.keys.meta();
-                format!("the keys of format 1 were removed; set the field schema of {meta} to {SCHEMA_VERSION} again")
+                format!("the keys of format 1 were removed; set the field schema of {meta} to {FORMAT_NEWEST} again")
             }
-            (format_1::FORMAT, _) if stored.schema <= SCHEMA_VERSION => return Ok(Some(stored)),
+            (format_1::FORMAT | FORMAT_OLDEST_IN_PLACE.., _) if stored.schema <= FORMAT_NEWEST => {
+                return Ok(Some(stored));
+            }
             (format @ (0 | 2), _) => {
-                format!("the store has schema version {format}, which no release has written; nothing was changed")
+                format!("the store has format {format}, which no release has written; nothing was changed")
             }
             _ => return stored.check_start().map(|()| Some(stored)),
         };
@@ -289,7 +290,7 @@ impl Migration {
         can_go_back: bool,
         decisions: Decisions,
     ) -> Result<()> {
-        let (old, new) = (format.to_string(), SCHEMA_VERSION.to_string());
+        let (old, new) = (format.to_string(), FORMAT_NEWEST.to_string());
         self.change_meta(run, &[("schema", &new), ("raising_from", &old)], &[]).await?;
         tokio::time::sleep(START_TAKES).await;
         let Some(obstacle) = self.look_for_old_processes(format).await?.obstacle(decisions.no_old_processes) else {

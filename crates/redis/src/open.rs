@@ -3,12 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
-use recadero_core::clock::Clock;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::store::{Result, StoreError};
 
 use crate::admin::writers::Writers;
@@ -59,17 +58,12 @@ impl fmt::Debug for Options {
 
 impl RedisStore {
     /// Connects to the server and checks it.
+    /// Each new connection takes its passwords and certificates from `renewal`.
     ///
     /// # Errors
     /// - `Refused`, with one line that says what to change, if the server or the options are unsuitable
     /// - `Unavailable`, if it is worth trying again
-    pub async fn open(options: Options, telemetry: Telemetry) -> Result<Self> {
-        Self::open_with(options, Renewal::default(), telemetry, None, true).await
-    }
-
-    /// Like [`RedisStore::open`], but each new connection takes its passwords and certificates from `renewal`.
-    #[doc(hidden)]
-    pub async fn open_renewing(options: Options, renewal: Renewal<Options>, telemetry: Telemetry) -> Result<Self> {
+    pub async fn open(options: Options, renewal: Renewal<Options>, telemetry: Telemetry) -> Result<Self> {
         Self::open_with(options, renewal, telemetry, None, true).await
     }
 
@@ -80,7 +74,6 @@ impl RedisStore {
     }
 
     /// Like [`RedisStore::open`], for looking at a store: it records neither a format nor a key.
-    #[doc(hidden)]
     pub async fn open_unchanged(options: Options) -> Result<Self> {
         let options = Options { durability: Durability::Memory, ..options };
         Self::open_with(options, Renewal::default(), Telemetry::default(), None, false).await
@@ -140,9 +133,7 @@ impl RedisStore {
             replication,
             _watch: Arc::new(watch.await),
             failures: Arc::default(),
-            policy_arguments: (0..=FORMAT_NEWEST)
-                .map(|format| [false, true].map(|archives| schema::policy_argument(&options.policy, format, archives)))
-                .collect(),
+            policy_arguments: [false, true].map(|archives| schema::policy_argument(&options.policy, archives)),
             policy: Arc::new(options.policy),
             partitions: options.partitions,
             encryption,

@@ -4,9 +4,9 @@ pub(crate) mod scripts;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
 use recadero_core::store::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};
 use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};

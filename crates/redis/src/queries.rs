@@ -10,10 +10,10 @@ use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::batching::fitting_prefix;
-use recadero_core::clock::millis;
+use recadero_core::flow::batching::fitting_prefix;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::progress::{Progress, Reading};
 use recadero_core::routing::route::Routing;
@@ -21,7 +21,6 @@ use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
 use recadero_core::store::history::{History, LogReach, PastDrop, first_seq};
 use recadero_core::store::overview::Overview;
-use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{
     Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, UrlPart, Workspace,
@@ -67,15 +66,6 @@ impl QueryStore for RedisStore {
         seek: Seek<&WorkspaceId>,
         query: Option<&str>,
         limit: usize,
-    ) -> Result<Vec<WorkspaceId>> {
-        self.readable_workspaces(seek, query, limit).await?.require_complete()
-    }
-
-    async fn readable_workspaces(
-        &self,
-        seek: Seek<&WorkspaceId>,
-        query: Option<&str>,
-        limit: usize,
     ) -> Result<Readable<Vec<WorkspaceId>>> {
         let limit = limit.min(PAGE_ROWS_MAX);
         self.timed(StoreOperation::Workspaces, self.find_workspaces(seek, query, limit)).await
@@ -85,11 +75,7 @@ impl QueryStore for RedisStore {
         self.timed(StoreOperation::Overview, self.read_overview(limit)).await
     }
 
-    async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
-        self.find_readable_endpoints(text, UrlPart::Whole, limit).await?.require_complete()
-    }
-
-    async fn find_readable_endpoints(
+    async fn find_endpoints(
         &self,
         text: &str,
         url_part: UrlPart,
@@ -102,11 +88,7 @@ impl QueryStore for RedisStore {
         self.timed(StoreOperation::Search, self.search_records(search)).await
     }
 
-    async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>> {
-        self.find_readable_event(event).await?.require_complete()
-    }
-
-    async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
+    async fn find_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
         self.timed(StoreOperation::FindEvent, self.search_event(event)).await
     }
 
@@ -337,15 +319,6 @@ impl QueryStore for RedisStore {
         payloads.into_iter().map(|payload| Ok(self.numbered_event(workspace, payload)?.1)).collect()
     }
 
-    async fn locate_event(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Option<LocatedEvent>> {
-        Ok(self.look_up(workspace, endpoint, event, Scope::Within(Duration::MAX)).await?.found())
-    }
-
     async fn look_up(
         &self,
         workspace: &WorkspaceId,
@@ -383,18 +356,6 @@ impl QueryStore for RedisStore {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         event: &EventId,
-    ) -> Result<Option<u64>> {
-        match self.waiting_seq_within(workspace, endpoint, event, Duration::MAX).await? {
-            Lookup::Found(seq) => Ok(Some(seq)),
-            Lookup::Absent | Lookup::Unfinished(_) => Ok(None),
-        }
-    }
-
-    async fn waiting_seq_within(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
         time_max: Duration,
     ) -> Result<Lookup<u64>> {
         let seq = match self.locate_for_handover(workspace, endpoint, event, time_max).await? {
@@ -406,20 +367,11 @@ impl QueryStore for RedisStore {
         };
         Ok(seq.map_or(Lookup::Absent, Lookup::Found))
     }
-
-    async fn payload(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Option<QueuedEvent>> {
-        Ok(self.locate_event(workspace, endpoint, event).await?.map(|located| located.event))
-    }
 }
 
 impl RedisStore {
     fn numbered_event(&self, workspace: &WorkspaceId, reply: EventReply) -> Result<(u64, QueuedEvent)> {
-        let stored = StoredEvent::decode_with_shared_body(&reply.metadata, reply.body, reply.shared_body)?;
+        let stored = StoredEvent::decode_shared_body(&reply.metadata, reply.body, reply.shared_body)?;
         Ok((stored.seq, self.published_event(workspace, stored)?))
     }
 
@@ -492,8 +444,8 @@ impl RedisStore {
                 OnLanes::Missing => {}
                 OnLanes::Changed => return Ok(None),
                 OnLanes::Done(reply) => {
-                    let (rows, format) = (self.log_rows(workspace, &ids[position]), self.registration.format());
-                    endpoints.push((position, read_endpoint(&rows, &reply, is_paused, &self.policy, format)?));
+                    let rows = self.log_rows(workspace, &ids[position]);
+                    endpoints.push((position, read_endpoint(&rows, &reply, is_paused, &self.policy)?));
                 }
             }
         }

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent, StoredCopy};
+use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, StoredCopy};
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
 use self::scripts::{PutReplay, ReadResendable, ReadWaitingCopies, ReplayUpdate};
@@ -31,16 +31,6 @@ impl ReplayStore for RedisStore {
 
     async fn replaying(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>> {
         self.timed(StoreOperation::Replaying, self.endpoints_in(partitions, "SMEMBERS", "replaying")).await
-    }
-
-    async fn resendable(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        after: u64,
-        limit: usize,
-    ) -> Result<Vec<ResendableEvent>> {
-        Ok(self.stored_copies(workspace, endpoint, after, limit).await?.into_iter().map(|copy| copy.event).collect())
     }
 
     async fn stored_copies(

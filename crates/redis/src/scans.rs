@@ -19,9 +19,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use tokio::time::Instant;
 

@@ -41,12 +41,9 @@ mod tests;
 pub(super) mod texts;
 
 use bytes::Bytes;
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::drop_warnings::expiry_warning_after_ms;
 use recadero_core::settings::policy::{Policy, QuotaScope};
-use recadero_core::store::format::{
-    FORMAT_COMPACT, FORMAT_HOLDING, FORMAT_NEWEST, FORMAT_ORIGINAL_SEQUENCES, FORMAT_REQUEUED,
-};
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
@@ -56,12 +53,6 @@ pub(super) use self::calls::{
 };
 use crate::encoding::record::{FieldFormat, Narrow, Record, lua_enum, nested_records, record};
 use crate::encoding::text_record::TextFormat;
-
-/// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
-/// `exhausted`, `dropped` and `expiring`, external ids, batches, and added routes (see `admin/stored_routing.lua`).
-/// Format 5 adds the timeouts of endpoints, staff tokens, the hashes of ids, conditions on wildcards, and journals.
-/// Format 6 adds cuts in the middle of a journal.
-pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.
 const SEEN_BUCKETS: u32 = 4;
@@ -173,18 +164,8 @@ record! {
         outbox_entries: u64,
         /// 1 if events are sent slowly at first after an endpoint was enabled.
         gentle_enable: u8,
-        /// 1 if the format of the store allows the record `summary`.
-        packs_summaries: u8,
-        /// 1 if the format of the store allows held events and warnings of drops.
-        may_hold: u8,
-        /// 1 if the format of the store allows the original numbers of resent events.
-        keeps_original_seq: u8,
         /// 1 if journals are written.
         archives: u8,
-        /// 1 if journals are written, and the format of the store allows them to record resent and restored events.
-        records_copies: u8,
-        /// 1 if the format of the store allows the list `drops` to mark resent copies.
-        marks_resent_drops: u8,
         /// 1 if endpoints that are behind can lose events to memory pressure.
         evict_behind: u8,
         /// How long after a drop the owner is warned that the event expires.
@@ -544,8 +525,8 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
     binary.or_else(|| texts::FORMATS.iter().find(|format| format.name == name).map(TextFormat::lua))
 }
 
-/// The record `policy` for a store of this format.
-pub(super) fn policy_argument(policy: &Policy, format: u64, archives: bool) -> Bytes {
+/// The record `policy`.
+pub(super) fn policy_argument(policy: &Policy, archives: bool) -> Bytes {
     let limits = &policy.limits;
     PolicyRecord {
         lease_ms: millis(policy.timeout + LEASE_MARGIN),
@@ -565,12 +546,7 @@ pub(super) fn policy_argument(policy: &Policy, format: u64, archives: bool) -> B
         dedupe_period_ms: millis(limits.dedupe_window / SEEN_BUCKETS).max(1),
         outbox_entries: OUTBOX_ENTRIES_MAX as u64,
         gentle_enable: policy.gentle_enable.into(),
-        packs_summaries: (format >= FORMAT_COMPACT).into(),
-        may_hold: (format >= FORMAT_HOLDING).into(),
-        keeps_original_seq: (format >= FORMAT_ORIGINAL_SEQUENCES).into(),
         archives: archives.into(),
-        records_copies: (archives && format >= FORMAT_REQUEUED).into(),
-        marks_resent_drops: (format >= FORMAT_REQUEUED).into(),
         evict_behind: policy.evict_behind.into(),
         expiry_warning_after_ms: expiry_warning_after_ms(limits.dropped_retention),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),

@@ -51,7 +51,6 @@ impl HttpSender {
     pub(super) async fn send_with_token(
         &self,
         mut request: Request,
-        success: SuccessRule,
         tokens: &AccessTokens,
     ) -> Result<FinishedAttempt, Postponed> {
         let started_at = self.clock.monotonic();
@@ -67,7 +66,7 @@ impl HttpSender {
         let started_at = self.clock.monotonic().min(request.begin_by);
         let mut timer = pin!(sleep(self.timeout));
         let limit = AttemptTimeLimit { started_at, timer: timer.as_mut() };
-        let mut attempted = self.attempt(request.clone(), success, limit).await?;
+        let mut attempted = self.attempt(request.clone(), limit).await?;
         if attempted.status() != Some(401) {
             attempted.mask(&Mask::of_headers([&token]));
             return Ok(attempted);
@@ -77,7 +76,7 @@ impl HttpSender {
         match self.token(&request, tokens, Some(&token), limit).await? {
             Ok(renewed) => {
                 request.headers.insert(AUTHORIZATION, renewed.clone());
-                let mut attempted = self.attempt(request, success, AttemptTimeLimit { started_at, timer }).await?;
+                let mut attempted = self.attempt(request, AttemptTimeLimit { started_at, timer }).await?;
                 attempted.mask(&Mask::of_headers([&token, &renewed]));
                 attempted.transport.note(Remark::TokenRenewed);
                 Ok(attempted)
@@ -160,12 +159,11 @@ impl HttpSender {
             body: tokens.body.clone(),
             headers: tokens.headers.clone(),
             tokens: None,
+            success: SuccessRule::Any2xx,
         };
         let on_shortage = |shortage| tokens.set_shortage(Some(shortage));
         let mut transport = Transport::default();
-        let result = self
-            .send_request(&request, SuccessRule::Any2xx, Connections::New, &mut limit, &mut transport, on_shortage)
-            .await?;
+        let result = self.send_request(&request, Connections::New, &mut limit, &mut transport, on_shortage).await?;
         *tokens.last_reach.lock().await = transport.reach;
         Ok(match result {
             RequestResult::Answered(response) => {

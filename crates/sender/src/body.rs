@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
-use recadero_core::clock::Clock;
+use recadero_core::process::clock::Clock;
 
 use crate::connecting::tcp::SMALL_BODY_BYTES_MAX;
 use crate::kept_connections::connection::{ChosenConnection, ConnectionState, Usage};

@@ -14,7 +14,7 @@ use hyper_util::client::legacy;
 use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::attempts::egress::Cause;
 use recadero_core::attempts::remark::{CertificateFault, Remark};
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::webhook::guard::ResolveError;
 use rustls::{AlertDescription, CertificateError};
 

@@ -38,10 +38,10 @@ use recadero_core::attempts::egress::witnesses::Witness;
 use recadero_core::attempts::egress::{Cause, Reach, Stage};
 use recadero_core::attempts::remark::Remark;
 use recadero_core::attempts::retry_after;
-use recadero_core::backoff::Backoff;
-use recadero_core::clock::{Clock, millis};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::credentials::custom_signature::CustomSignature;
+use recadero_core::flow::backoff::Backoff;
+use recadero_core::process::clock::{Clock, millis};
 use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::challenge::{WEBHOOK_CHALLENGE, WEBHOOK_CHALLENGE_RESPONSE};
 use recadero_core::webhook::client_certificate::CertificateProblem;
@@ -104,6 +104,8 @@ pub struct HttpOptions {
     pub timeout: Duration,
     /// The contents of `RECADERO_CA_FILE`: PEM.
     pub extra_roots: Option<Vec<u8>>,
+    /// Where each full handshake gets the current contents of that file.
+    pub renewal_of_roots: ExtraRoots,
     /// `RECADERO_EGRESS_PROXY`.
     pub egress_proxy: Option<EgressProxy>,
 }
@@ -165,19 +167,7 @@ impl HttpSender {
         lookup: Arc<dyn Lookup>,
         clock: Clock,
     ) -> Result<Self, SetupError> {
-        Self::renewing(options, ExtraRoots::default(), guard, lookup, clock)
-    }
-
-    /// Like [`HttpSender::new`], but each full handshake takes the extra root certificates from `roots`.
-    #[doc(hidden)]
-    pub fn renewing(
-        options: &HttpOptions,
-        roots: ExtraRoots,
-        guard: Arc<Guard>,
-        lookup: Arc<dyn Lookup>,
-        clock: Clock,
-    ) -> Result<Self, SetupError> {
-        let trust = Arc::new(Trust::new(options.extra_roots.as_deref(), roots)?);
+        let trust = Arc::new(Trust::new(options.extra_roots.as_deref(), options.renewal_of_roots.clone())?);
         let tls = tls::config(&trust, &clock);
         let lookups_max = lookups_max();
         let lookups = Arc::new(LookupPermits::new(lookups_max, (lookups_max / LOOKUPS_SHARE).max(1)));
@@ -231,12 +221,7 @@ impl HttpSender {
         })
     }
 
-    async fn attempt(
-        &self,
-        request: Request,
-        success: SuccessRule,
-        mut limit: AttemptTimeLimit<'_>,
-    ) -> Result<FinishedAttempt, Postponed> {
+    async fn attempt(&self, request: Request, mut limit: AttemptTimeLimit<'_>) -> Result<FinishedAttempt, Postponed> {
         // The resolver never sees an IP address in the URL, and the options may have changed since the URL was saved.
         if let Err(problem) = self.guard.check(&request.url) {
             let duration = self.clock.monotonic().saturating_sub(limit.started_at);
@@ -248,12 +233,12 @@ impl HttpSender {
         }
         let mut transport = Transport::default();
         let connections = if self.closing.contains(&request.url) { Connections::New } else { Connections::Pooled };
-        let mut result = self.send_request(&request, success, connections, &mut limit, &mut transport, |_| {}).await?;
+        let mut result = self.send_request(&request, connections, &mut limit, &mut transport, |_| {}).await?;
         if let RequestResult::Unanswered(unanswered, ..) = &result {
             self.closing.record_close(&request.url, unanswered);
             transport.reconnected = true;
             transport.note(Remark::Reconnected);
-            result = self.send_request(&request, success, Connections::New, &mut limit, &mut transport, |_| {}).await?;
+            result = self.send_request(&request, Connections::New, &mut limit, &mut transport, |_| {}).await?;
         }
         let duration = self.clock.monotonic().saturating_sub(limit.started_at);
         let (mut retry_after, mut response_headers) = (None, String::new());
@@ -295,7 +280,6 @@ impl HttpSender {
     async fn send_request(
         &self,
         request: &Request,
-        success: SuccessRule,
         connections: Connections,
         limit: &mut AttemptTimeLimit<'_>,
         transport: &mut Transport,
@@ -306,8 +290,7 @@ impl HttpSender {
         loop {
             let (try_started, try_started_at) = (Instant::now(), self.clock.monotonic());
             let context = AttemptContext::new(request.workspace.clone(), lookup_permit.take());
-            let shortage = match self.try_send_request(request, success, connections, &context, limit, transport).await
-            {
+            let shortage = match self.try_send_request(request, connections, &context, limit, transport).await {
                 Ok(result) => {
                     if matches!(&result, RequestResult::Unanswered(lost, ..) if lost.connection.is_silent()) {
                         let wait = self.clock.monotonic().saturating_sub(try_started_at);
@@ -346,7 +329,6 @@ impl HttpSender {
     async fn try_send_request(
         &self,
         request: &Request,
-        success: SuccessRule,
         mut connections: Connections,
         context: &Arc<AttemptContext>,
         limit: &mut AttemptTimeLimit<'_>,
@@ -429,7 +411,7 @@ impl HttpSender {
             transport.probe_time = self.clock.monotonic().saturating_sub(failed_at);
             limit.started_at += transport.probe_time;
         }
-        Ok(self.record_address(target, success, result, &start, context))
+        Ok(self.record_address(target, request.success, result, &start, context))
     }
 
     /// Lets the next request prefer another address of the host, if this one may be why the request has failed.
@@ -510,11 +492,7 @@ impl HttpSender {
 #[async_trait]
 impl Sender for HttpSender {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
-        self.send_under(request, SuccessRule::Exactly200).await
-    }
-
-    async fn send_under(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
-        let attempted = self.send_unjudged(request, success).await?;
+        let attempted = self.send_unjudged(request).await?;
         if attempted.transport.reach.fault.is_some_and(|fault| fault.cause == Cause::Unauthorized) {
             self.route.outages.record_proxy(&ProxyDown::Unauthorized);
             return Err(Postponed(Shortage::Proxy));
@@ -526,14 +504,14 @@ impl Sender for HttpSender {
         self.probes.make(witness, stage).await
     }
 
-    async fn send_unjudged(&self, request: Request, success: SuccessRule) -> Result<FinishedAttempt, Postponed> {
+    async fn send_unjudged(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
         if let Some(tokens) = request.tokens.clone() {
             // Boxed, to keep the future small for attempts without a token.
-            return Box::pin(self.send_with_token(request, success, &tokens)).await;
+            return Box::pin(self.send_with_token(request, &tokens)).await;
         }
         let started_at = self.clock.monotonic();
         let timer = std::pin::pin!(sleep(self.timeout));
-        self.attempt(request, success, AttemptTimeLimit { started_at, timer }).await
+        self.attempt(request, AttemptTimeLimit { started_at, timer }).await
     }
 
     fn with_certificate(

@@ -43,13 +43,11 @@ pub trait Lookup: Send + Sync {
     }
 
     /// Asks again for the address family that had no answer when the last lookup of this name ended, if there is one.
-    #[doc(hidden)]
     async fn late_addresses(&self, _host: &str) -> Vec<IpAddr> {
         Vec::new()
     }
 
     /// A lookup that no cache can answer. `None` if the name needs no name server.
-    #[doc(hidden)]
     async fn probe(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
         Some(self.lookup(host).await)
     }

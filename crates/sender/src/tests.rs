@@ -3,9 +3,10 @@ use std::net::IpAddr;
 
 use bytes::Bytes;
 use http::HeaderMap;
-use recadero_core::clock::TimeSource;
 use recadero_core::credentials::receiver_auth::OAuth2Client;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::TimeSource;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::access_tokens::AccessTokens;
 use rustix::io::Errno;
 use tokio::time::Instant;
@@ -53,7 +54,8 @@ impl Lookup for Names {
 }
 
 fn sender(names: Names, clock: Virtual) -> Arc<HttpSender> {
-    let options = HttpOptions { timeout: LIMIT, extra_roots: None, egress_proxy: None };
+    let options =
+        HttpOptions { timeout: LIMIT, extra_roots: None, renewal_of_roots: Default::default(), egress_proxy: None };
     Arc::new(HttpSender::new(&options, Arc::default(), Arc::new(names), Clock::new(clock)).unwrap())
 }
 
@@ -65,6 +67,7 @@ fn request(workspace: &'static str) -> Request {
         body: Bytes::from_static(b"{}"),
         headers: HeaderMap::new(),
         tokens: None,
+        success: SuccessRule::Exactly200,
     }
 }
 

@@ -16,7 +16,7 @@ use axum::routing::get;
 use axum::{Json, Router};
 use parking_lot::Mutex;
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
-use recadero_core::roles::Roles;
+use recadero_core::process::roles::Roles;
 use recadero_core::store::identity::NO_WORKSPACES;
 use serde::Serialize;
 
@@ -28,9 +28,6 @@ pub struct Health {
     dependencies: [Dependency; 2],
     state: Mutex<HealthState>,
 }
-
-// The library promises unwind safety, which a lock of `parking_lot` does not imply.
-impl std::panic::RefUnwindSafe for Health {}
 
 /// A server, and the roles of this process that need it.
 struct Dependency {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
 use recadero_core::parsing::text::one_line;
+use recadero_core::process::clock::Clock;
 use recadero_core::store::Store;
 use recadero_core::store::ignored_types::{self, IgnoredType, TYPES_MAX};
 use tokio::time::Instant;

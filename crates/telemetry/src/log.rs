@@ -2,8 +2,6 @@
 //!
 //! Every line about an event has the fields `workspace`, `endpoint`, `event_id` and `trace_id`, as far as they are known.
 //!
-//! Fields are part of the contract, so `event`, `took_ms` and `took_us` repeat other fields under the first release's names.
-//!
 //! Invariant: no line contains a payload, an endpoint's URL or a secret.
 //!
 //! Levels:
@@ -18,15 +16,14 @@ mod line_limiter;
 mod visible;
 
 use std::collections::BTreeSet;
-use std::io::IsTerminal;
 
 use parking_lot::Mutex;
 use recadero_core::attempts::attempt::Outcome;
-use recadero_core::clock::{micros, millis};
 use recadero_core::events::event::ID_CONFLICT_ADVICE;
 use recadero_core::events::trace::Traceparent;
 use recadero_core::ids::{EndpointId, EventType, Partition};
 use recadero_core::observe::telemetry::{IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
+use recadero_core::process::clock::{micros, millis};
 use recadero_core::reporting::notice::{DisableReason, DropReason};
 use recadero_core::store::StoreError;
 use recadero_core::store::damage::StorePart;
@@ -76,7 +73,7 @@ pub enum LogError {
 pub fn init(log: &Log) -> Result<(), LogError> {
     let lines = tracing_subscriber::fmt::layer()
         .with_writer(|| EscapeInvisible(std::io::stderr()))
-        .with_ansi(std::io::stderr().is_terminal());
+        .with_ansi(anstream::AutoStream::choice(&std::io::stderr()) != anstream::ColorChoice::Never);
     let lines = match log.format {
         LogFormat::Json => lines.json().flatten_event(true).with_current_span(false).with_span_list(false).boxed(),
         LogFormat::Text => lines.boxed(),
@@ -109,9 +106,6 @@ pub struct LogSink {
     archive_failures: LineLimiter<&'static str>,
 }
 
-// The library promises unwind safety, which a lock of `parking_lot` does not imply.
-impl std::panic::RefUnwindSafe for LogSink {}
-
 /// The causes that were logged since a server was last available.
 #[derive(Default, Debug)]
 struct LoggedCauses(Mutex<BTreeSet<String>>);
@@ -133,11 +127,11 @@ impl Sink for LogSink {
         match event {
             TelemetryEvent::Routed { event_type, workspace, event_id, lanes, traceparent } => {
                 let trace_id = trace_id(*traceparent);
-                debug!(%workspace, %event_id, trace_id, %event_type, lanes, event = %event_id, "event routed");
+                debug!(%workspace, %event_id, trace_id, %event_type, lanes, "event routed");
             }
             TelemetryEvent::Duplicate { workspace, event_id, traceparent } => {
                 let trace_id = trace_id(*traceparent);
-                debug!(%workspace, %event_id, trace_id, event = %event_id, "duplicate event ignored");
+                debug!(%workspace, %event_id, trace_id, "duplicate event ignored");
             }
             TelemetryEvent::IdConflict { event } => {
                 let Some(count) = self.id_conflicts.record(event.event_type.clone(), 1) else { return };
@@ -393,7 +387,7 @@ impl Sink for LogSink {
             | TelemetryEvent::MemoryByKind { .. } => {}
             TelemetryEvent::StoreOperation { operation, duration } => {
                 let duration_us = micros(*duration);
-                trace!(%operation, duration_us, took_us = duration_us, "store operation finished");
+                trace!(%operation, duration_us, "store operation finished");
             }
         }
     }
@@ -475,8 +469,6 @@ fn log_delivery(event: &TelemetryEvent<'_>) {
         duration_ms = millis(*duration),
         reconnected,
         latency_ms = latency.map(millis),
-        event = %event_id,
-        took_ms = millis(*duration),
         "event delivered"
     );
 }
@@ -513,8 +505,6 @@ fn log_failure(event: &TelemetryEvent<'_>) {
         duration_ms = millis(*duration),
         reconnected,
         retry_in_ms = retry_in.map(millis),
-        event = %event_id,
-        took_ms = millis(*duration),
         "attempt failed"
     );
 }

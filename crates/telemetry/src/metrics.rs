@@ -23,11 +23,11 @@ use prometheus::{
 };
 use recadero_core::attempts::attempt::{FailureReason, Outcome, Shortage};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::Clock;
 use recadero_core::events::event::RejectReason;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{InflightPool, IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::{Channel, DisableReason, DropReason};
 use recadero_core::settings::subscription::SkipReason;
 

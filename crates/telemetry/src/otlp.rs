@@ -12,9 +12,9 @@ mod span;
 use std::time::Duration;
 
 use opentelemetry_sdk::trace::{BatchSpanProcessor, SpanProcessor};
-use recadero_core::clock::Clock;
 use recadero_core::events::trace::Traceparent;
 use recadero_core::observe::trace::StartedSpan;
+use recadero_core::process::clock::Clock;
 
 pub use self::export::ExportError;
 pub use self::settings::{Sampler, TracingSettings};

@@ -13,10 +13,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use recadero_core::clock::Clock;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
-use recadero_core::roles::{Role, Roles};
+use recadero_core::process::clock::Clock;
+use recadero_core::process::roles::{Role, Roles};
 
 use crate::health::Health;
 
@@ -81,8 +81,8 @@ impl Sink for WorkingRoles {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::clock::TimeSource;
     use recadero_core::observe::telemetry::Telemetry;
+    use recadero_core::process::clock::TimeSource;
 
     use super::*;
 

@@ -10,7 +10,6 @@ macro_rules! texts {
         )*}
     )*) => {$(
         $(#[$group_doc])*
-        #[allow(missing_docs, reason = "a text says what it is")]
         pub struct $group {$(
             $(#[$doc])*
             pub $name: texts!(@type $(($($parameters)*))? $(-> $type)? $($inner)?),

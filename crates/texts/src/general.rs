@@ -10,7 +10,6 @@ use crate::console::audit::Audit;
 
 /// The words of the console.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub enum Vocabulary {
     /// Those of a messaging platform, with contacts, conversations and plans.
     #[default]

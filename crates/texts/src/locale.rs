@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use recadero_core::attempts::attempt::FailureReason;
-use recadero_core::clock::{TimeUnit, in_whole_unit, rfc3339};
 use recadero_core::failures::FailureCause;
+use recadero_core::process::clock::{TimeUnit, in_whole_unit, rfc3339};
 
 use crate::{Text, Texts, count};
 

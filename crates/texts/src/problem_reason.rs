@@ -12,7 +12,6 @@ use recadero_core::webhook::guard::UrlProblem;
 
 /// Why a request failed. The console raises some of these itself.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum ProblemReason {
     // Access
     SignInRequired,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_core::clock::{TimeUnit, in_whole_unit};
+use recadero_core::process::clock::{TimeUnit, in_whole_unit};
 
 /// `1 event`, `2 events`.
 pub fn count(count: u64, one: &str, many: &str) -> String {

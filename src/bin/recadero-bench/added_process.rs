@@ -10,7 +10,7 @@ use serde::Serialize;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use recadero::clock::Clock;
+use recadero_core::process::clock::Clock;
 
 /// The interval between two samples. Each lane makes several deliveries in this time.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);

@@ -9,10 +9,10 @@ use anyhow::ensure;
 use super::endpoint_config::configuration;
 use super::plan::{Event, Plan};
 use super::receiver::Receivers;
-use recadero::store::append::{Append, AppendOutcome, Part, ReservedPermits};
-use recadero::store::redis::RedisStore;
-use recadero::store::{AdminStore, AppendStore, QueryStore};
 use recadero_core::ids::{ContactHash, EndpointId, EventType, LaneId};
+use recadero_core::store::append::{Append, AppendOptions, AppendOutcome, Part, ReservedPermits};
+use recadero_core::store::{AdminStore, AppendStore, QueryStore};
+use recadero_redis::RedisStore;
 
 /// The number of disabled endpoints. Each has one lane.
 const ENDPOINTS: u64 = 100;
@@ -41,14 +41,14 @@ pub async fn add_backlog(
         let event_type = EventType::trusted("bench.waiting");
         let config = configuration(receivers.url(number), event_type.clone(), 1, now_ms);
         store.put_endpoint(&workspace, &endpoint, &config).await?;
-        ensure!(store.disable(&workspace, &endpoint).await?, "cannot disable {endpoint}");
+        ensure!(store.disable(&workspace, &endpoint).await?.is_some(), "cannot disable {endpoint}");
         let routing_version = store.routing(&workspace).await?.version;
         let lane = LaneId { workspace: workspace.clone(), endpoint, generation: 1, index: 0 };
         let event = |number: u64| append_of(plan, number, &lane, &event_type, routing_version);
         let numbers: Vec<_> = (number..events).step_by(usize::try_from(ENDPOINTS)?).collect();
         for numbers in numbers.chunks(usize::try_from(BATCH)?) {
             let batch: Vec<_> = numbers.iter().copied().map(event).collect();
-            let appended = appender.append(&batch, ReservedPermits::NONE).await?;
+            let appended = appender.append(&batch, ReservedPermits::NONE, &AppendOptions::default()).await?;
             let is_stored = appended.outcomes.iter().all(|outcome| *outcome == AppendOutcome::Stored);
             ensure!(appended.outcomes.len() == batch.len() && is_stored, "cannot append to {lane:?}");
         }

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use recadero::clock::Clock;
+use recadero_core::process::clock::Clock;
 use url::Url;
 
 const READ_BYTES: usize = 64 << 10;

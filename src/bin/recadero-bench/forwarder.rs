@@ -24,8 +24,8 @@ use lapin::types::FieldTable;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
-use recadero::consume::amqp::{self, AmqpUrl};
-use recadero::webhook::header_names::WEBHOOK_ID;
+use recadero_amqp::AmqpUrl;
+use recadero_core::webhook::header_names::WEBHOOK_ID;
 
 /// The default number of concurrent requests.
 pub const CONCURRENCY: u16 = 256;
@@ -63,7 +63,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 
 async fn forward(options: Options) -> anyhow::Result<()> {
     let url: AmqpUrl = options.amqp_url.parse().map_err(|problem| anyhow!("--amqp-url {problem}"))?;
-    let connection = amqp::connect(&url, "forwarder").await.context("cannot connect to RabbitMQ")?;
+    let connection = recadero_amqp::connect(&url, "forwarder").await.context("cannot connect to RabbitMQ")?;
     let channel = connection.create_channel().await?;
     channel.basic_qos(PREFETCH, BasicQosOptions::default()).await?;
     let (delivered, tags) = mpsc::unbounded_channel();

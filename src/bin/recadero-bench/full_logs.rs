@@ -9,14 +9,15 @@ use super::plan::Plan;
 use super::platform;
 use super::usage::Redis;
 use recadero::config::Settings;
-use recadero::store::append::ReservedPermits;
-use recadero::store::lease::{Claim, ClaimRequest, Commit, NextStep, Token};
-use recadero::store::redis::RedisStore;
-use recadero::store::{AppendStore, LeaseStore, QueryStore};
-use recadero::webhook::attempt_row;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::{LaneId, Partition};
+use recadero_core::store::append::AppendOptions;
+use recadero_core::store::append::ReservedPermits;
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, NextStep, Token};
+use recadero_core::store::{AppendStore, LeaseStore, QueryStore};
+use recadero_core::webhook::attempt_row;
+use recadero_redis::RedisStore;
 
 /// Old rows and payloads are removed in groups. Copies are made at several stages, so that endpoints do not do that all at once.
 const STAGES: u64 = 16;
@@ -60,8 +61,10 @@ async fn deliver(store: &RedisStore, plan: Plan, numbers: std::ops::Range<u64>) 
     let lane = LaneId { workspace, endpoint, generation: 1, index: 0 };
     let request = ClaimRequest::new(lane.clone(), Token(numbers.end), None);
     let events: Vec<_> = numbers.map(|number| append_of(plan, number, &lane, &event_type, routing_version)).collect();
-    store.open_appender().await?.append(&events, ReservedPermits::NONE).await?;
-    let Some(Claim::Leased(mut lease)) = store.claim(&[request]).await?.pop() else { bail!("cannot claim {lane}") };
+    store.open_appender().await?.append(&events, ReservedPermits::NONE, &AppendOptions::default()).await?;
+    let Some(Claim::Leased(mut lease)) = store.claim(&[request], &mut [None]).await?.pop() else {
+        bail!("cannot claim {lane}")
+    };
     loop {
         let mut row = attempt_row(&lease, Outcome::Delivered, None, std::time::Duration::ZERO);
         row.status = Some(200);

@@ -14,9 +14,9 @@ use tokio::task::JoinHandle;
 use super::plan::Plan;
 use super::source::{self, Source};
 use super::tally::Schedule;
-use recadero::clock::Clock;
-use recadero::consume::amqp::{self, AmqpUrl, to_amqp};
-use recadero::publisher::OutgoingMessage;
+use recadero_amqp::{AmqpUrl, to_amqp};
+use recadero_core::messaging::publisher::OutgoingMessage;
+use recadero_core::process::clock::Clock;
 
 /// The maximum number of unconfirmed events. At the limit, the publisher waits.
 const UNCONFIRMED_MAX: usize = 2_048;
@@ -36,7 +36,7 @@ pub struct Publisher {
 impl Publisher {
     /// Connects to RabbitMQ.
     pub async fn connect(url: &AmqpUrl, exchange: &str, plan: Plan) -> anyhow::Result<Self> {
-        let connection = amqp::connect(url, "bench").await.context("cannot connect to RabbitMQ")?;
+        let connection = recadero_amqp::connect(url, "bench").await.context("cannot connect to RabbitMQ")?;
         let channel = connection.create_channel().await?;
         channel.confirm_select(ConfirmSelectOptions::default()).await?;
         let (unconfirmed, confirms) = mpsc::channel(UNCONFIRMED_MAX);

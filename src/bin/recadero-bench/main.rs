@@ -63,7 +63,6 @@ use self::plan::Plan;
 use self::run::Run;
 use self::subject::Subject;
 use recadero::config::ServeOptions;
-use recadero::store::format::FORMAT_NEWEST;
 use recadero_core::attempts::batch::BatchLimits;
 
 /// The same allocator as in `recadero`, for a fair comparison with the forwarder.
@@ -125,7 +124,7 @@ struct Options {
     /// Runs of each program with --limit or --mapping
     #[arg(long, default_value_t = 3, requires = "comparison", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Load")]
     turns: u32,
-    /// The `recadero` to measure, such as another release; it must know the storage format [default: the one next to
+    /// The `recadero` to measure, such as that of the previous release [default: the one next to
     /// this program]
     #[arg(long, value_name = "PATH", help_heading = "Load")]
     program: Option<PathBuf>,
@@ -156,9 +155,6 @@ pub struct Load {
     /// What events contain, which decides how well they are compressed
     #[arg(long, value_enum, default_value_t = Self::default().content)]
     content: Content,
-    /// Storage format; 3 has neither compressed bodies nor packed summaries
-    #[arg(long, default_value_t = Self::default().store_format, value_parser = clap::value_parser!(u64).range(3..=FORMAT_NEWEST))]
-    store_format: u64,
     /// Lanes per endpoint; with more than one, the order per contact is verified
     #[arg(long, default_value_t = Self::default().lanes, value_parser = clap::value_parser!(u16).range(1..=64))]
     lanes: u16,
@@ -244,7 +240,6 @@ impl Default for Load {
             events,
             payload,
             content: Content::Letters,
-            store_format: FORMAT_NEWEST,
             lanes: 1,
             fan_out: 1,
             workspaces: 1,
@@ -314,9 +309,6 @@ impl fmt::Display for Load {
         if self.content != Content::Letters {
             write!(f, "{}; ", format!("{:?}", self.content).to_lowercase())?;
         }
-        if self.store_format != FORMAT_NEWEST {
-            write!(f, "storage format {}; ", self.store_format)?;
-        }
         if *waiting > 0 {
             write!(f, "{waiting} waiting events in other lanes; ")?;
         }
@@ -341,7 +333,7 @@ impl fmt::Display for Load {
 }
 
 fn main() -> ExitCode {
-    recadero::deliver::send::install_crypto();
+    recadero_sender::install_crypto();
     let Cli { command, options } = Cli::parse();
     recadero::cli::exit_code(match command {
         None => run(options),

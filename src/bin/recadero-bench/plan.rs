@@ -12,7 +12,6 @@ use bytes::Bytes;
 
 use super::content::{self, Content};
 use super::platform;
-use recadero::store::format::FORMAT_BATCHES;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::routing::conditions::{Conditions, Pattern};
@@ -96,10 +95,6 @@ impl Plan {
             true => (workspaces * platform::ENDPOINTS_MAX, platform::ENDPOINTS_MAX),
             false => (endpoints, fan_out),
         };
-        ensure!(
-            batch.is_none() || options.store_format >= FORMAT_BATCHES,
-            "--batch needs --store-format {FORMAT_BATCHES} or later"
-        );
         ensure!(!options.sparse || options.rate > 0, "--sparse needs a --rate above 0");
         ensure!(
             endpoints.is_multiple_of(workspaces * fan_out),

@@ -31,7 +31,7 @@ use super::authority::Authority;
 use super::content::number_of;
 use super::plan::{Behaviour, PAYLOAD_BYTES_MAX, Plan};
 use super::tally::Tally;
-use recadero::webhook::header_names::{WEBHOOK_ID, X_WEBHOOK_BATCH};
+use recadero_core::webhook::header_names::{WEBHOOK_ID, X_WEBHOOK_BATCH};
 
 /// How long a hanging endpoint keeps a request open. It exceeds the timeout of every attempt.
 const HANG_TIME: Duration = Duration::from_secs(600);

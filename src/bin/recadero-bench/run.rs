@@ -1,5 +1,6 @@
 //! A single run of the service or the forwarder.
 
+use std::path::Path;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,9 +24,10 @@ use super::source::Source;
 use super::subject::Subject;
 use super::tally::{Schedule, Tally};
 use super::usage::{Memory, Process, Redis};
-use recadero::clock::Clock;
 use recadero::config::{ConfigError, ServeOptions};
-use recadero::consume::amqp::AmqpUrl;
+use recadero_amqp::AmqpUrl;
+use recadero_core::process::clock::Clock;
+use recadero_core::store::format::FORMAT_PREVIOUS;
 
 /// The time without any delivery after which the missing ones count as lost.
 const IDLE_MAX: Duration = Duration::from_secs(30);
@@ -79,7 +81,9 @@ impl Run {
             }
             options = options.with([("redis-url", &*distance::put_away(redis_url.reveal(), self.load.redis_delay)?)]);
         }
-        redis.set_format(&name, self.load.store_format).await?;
+        if is_of_another_release(&self.program).await? {
+            redis.set_format(&name, FORMAT_PREVIOUS).await?;
+        }
         let environment = Environment::open(settings).await?;
         let mut measurement = Measurement {
             run: self,
@@ -107,6 +111,13 @@ impl Run {
         killed.and(deleted)?;
         Ok(report)
     }
+}
+
+/// Whether a program has another version than this one. The two then share the format of the previous release.
+async fn is_of_another_release(program: &Path) -> anyhow::Result<bool> {
+    let output = tokio::process::Command::new(program).arg("--version").output().await;
+    let output = output.with_context(|| format!("cannot run {}", program.display()))?;
+    Ok(!String::from_utf8_lossy(&output.stdout).trim_end().ends_with(env!("CARGO_PKG_VERSION")))
 }
 
 struct Measurement<'a> {

@@ -17,14 +17,15 @@ use super::plan::Plan;
 use super::receiver::Receivers;
 use super::usage::{Process, Redis};
 use recadero::cli::serve::store_options;
-use recadero::clock::Clock;
 use recadero::config::{Amqp, ServeOptions, Settings};
-use recadero::consume::amqp::topology::Topology;
-use recadero::consume::amqp::{self, AmqpUrl};
-use recadero::observe::telemetry::{Sink, Telemetry};
-use recadero::store::AdminStore;
-use recadero::store::records::{Config, PutResult, Workspace};
-use recadero::store::redis::RedisStore;
+use recadero_amqp::AmqpUrl;
+use recadero_amqp::topology::Topology;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::AdminStore;
+use recadero_core::store::records::{Config, PutResult, Workspace};
+use recadero_redis::RedisStore;
 
 /// The number of workspaces that are set up concurrently.
 const CONCURRENT_WORKSPACES: usize = 64;
@@ -90,7 +91,8 @@ impl Environment {
         let Amqp { url, topology } = settings.amqp.clone();
         let store = RedisStore::open(
             store_options(&settings.store, &settings.policy),
-            Telemetry::new([] as [std::sync::Arc<dyn Sink>; 0]),
+            Renewal::default(),
+            Telemetry::default(),
         )
         .await?;
         Ok(Self { settings, url, topology, store })
@@ -98,7 +100,7 @@ impl Environment {
 
     /// Declares the queue and creates the workspaces and endpoints.
     pub async fn set_up(&self, plan: Plan, receivers: &Receivers, clock: &Clock) -> anyhow::Result<()> {
-        amqp::prepare(&self.url, &self.topology, true).await?;
+        recadero_amqp::prepare(&self.url, &self.topology, true).await?;
         let now_ms = clock.unix_ms();
         let mut tasks = tokio::task::JoinSet::new();
         for number in 0..plan.workspaces() {
@@ -138,7 +140,7 @@ impl Environment {
 
     /// Deletes the exchange, queue, keys and files. If one deletion fails, the others still happen.
     pub async fn delete(self) -> anyhow::Result<()> {
-        let queue = amqp::remove(&self.url, &self.topology).await;
+        let queue = recadero_amqp::remove(&self.url, &self.topology).await;
         self.store.erase().await.context("cannot delete the keys of this run from Redis")?;
         if let Some(location) = self.settings.archive.filter(|it| it.to_string().ends_with(&self.settings.store.prefix))
         {
@@ -158,7 +160,7 @@ async fn create_workspace(
 ) -> anyhow::Result<()> {
     let workspace = plan.workspace(number);
     let record = Workspace { plan: entitled, name: "bench".to_owned(), ..Workspace::default() };
-    store.put_workspace(&workspace, &record).await?;
+    store.put_workspace_if(&workspace, None, &record).await?;
     for index in plan.endpoints_of(number) {
         let (_, endpoint, event_type) = plan.endpoint(index);
         let config = configuration(receivers.url(index), event_type, plan.lanes(), now_ms);

@@ -9,10 +9,9 @@ use lapin::types::FieldTable;
 use serde_json::json;
 
 use recadero::config::Settings;
-use recadero::consume::amqp;
-use recadero::message::WORKSPACE_HEADER;
-use recadero::publisher::OutgoingMessage;
+use recadero_core::events::message::WORKSPACE_HEADER;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::messaging::publisher::OutgoingMessage;
 
 /// The source of a run. Dropping it deletes its file.
 pub struct Source {
@@ -39,7 +38,8 @@ impl Source {
 
     /// Declares the exchange, as its publisher would, and binds it. RabbitMQ deletes it together with the run's queue.
     pub async fn declare(&self, settings: &Settings) -> anyhow::Result<()> {
-        let connection = amqp::connect(&settings.amqp.url, "bench").await.context("cannot connect to RabbitMQ")?;
+        let connection =
+            recadero_amqp::connect(&settings.amqp.url, "bench").await.context("cannot connect to RabbitMQ")?;
         let options = ExchangeDeclareOptions { durable: true, auto_delete: true, ..ExchangeDeclareOptions::default() };
         let channel = connection.create_channel().await?;
         channel
@@ -47,7 +47,8 @@ impl Source {
             .await?;
         connection.close(200, "OK".into()).await?;
         let statuses =
-            amqp::prepare_sources(&settings.amqp.url, &settings.amqp.topology, &settings.sources, true).await?;
+            recadero_amqp::prepare_sources(&settings.amqp.url, &settings.amqp.topology, &settings.sources, true)
+                .await?;
         statuses.into_iter().find_map(|status| status.problem).map_or(Ok(()), |problem| anyhow::bail!(problem))
     }
 }

@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 use super::Load;
 use super::plan::Plan;
 use parking_lot::Mutex;
-use recadero::clock::{Clock, micros};
+use recadero_core::process::clock::{Clock, micros};
 
 /// The maximum latency that the histograms distinguish, in microseconds.
 const LATENCY_US_MAX: u64 = 600_000_000;

@@ -152,11 +152,9 @@ impl Redis {
         used.reduce(|sum, used| sum + used).context("Redis did not report its memory usage")
     }
 
-    /// Sums up the remembered ids whose keys contain a text. They are in hashes, and before format 5 also in sets.
+    /// Sums up the remembered ids whose keys contain a text.
     pub async fn ids(&mut self, text: &str) -> anyhow::Result<Sets> {
-        let mut ids = self.sum_keys(&format!("{text}*:ids_"), "hash", "HLEN").await?;
-        ids.bytes += self.sum_keys(text, "set", "SCARD").await?.bytes;
-        Ok(ids)
+        self.sum_keys(&format!("{text}*:ids_"), "hash", "HLEN").await
     }
 
     /// The bytes of all lists whose keys contain a text. Events and logs are stored in lists.

@@ -1,7 +1,7 @@
 //! What `recadero adopt` prints.
 
-use recadero_core::clock::rfc3339;
-use recadero_core::publisher::OUTCOMES;
+use recadero_core::messaging::publisher::OUTCOMES;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::audit::AuditAction;
 use recadero_redis::{Adoption, Survey};
 

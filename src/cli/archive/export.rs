@@ -4,8 +4,8 @@ use std::io::{self, BufWriter, Write};
 
 use recadero_api::history::attempts::AttemptView;
 use recadero_archive::{Error, Exported, Selection};
-use recadero_core::clock::{Clock, millis, rfc3339};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::{Clock, millis, rfc3339};
 use serde_json::{Value, json};
 
 use crate::cli::block_on;
@@ -59,7 +59,7 @@ pub struct Options {
 }
 
 fn parse_workspace(text: &str) -> Result<WorkspaceId, &'static str> {
-    WorkspaceId::parse(&flags::cleaned(text)).ok_or("is not the id of a workspace")
+    WorkspaceId::parse(text.trim()).ok_or("is not the id of a workspace")
 }
 
 /// What was written so far.

@@ -33,8 +33,15 @@ pub async fn check(settings: &Settings, has_redis: bool) -> Option<Finding> {
 /// Other checks report why Redis or the storage cannot be read.
 async fn refusal(location: &Location, settings: &Settings) -> Option<Refusal> {
     let store = RedisStore::open_unchanged(store_options(&settings.store, &settings.policy)).await.ok()?;
-    let archive =
-        open_archive(location, Arc::new(store), &settings.store, &settings.policy, Telemetry::default()).ok()?;
+    let archive = open_archive(
+        location,
+        Arc::new(store),
+        &settings.store,
+        &settings.policy,
+        &settings.event_types,
+        Telemetry::default(),
+    )
+    .ok()?;
     match archive.check_identity().await {
         Err(Error::Refused(refusal)) => Some(refusal),
         _ => None,

@@ -7,9 +7,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::HeaderMap;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Postponed, Shortage};
-use recadero_core::clock::Clock;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::process::clock::Clock;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::{BEGIN_WITHIN, Request, Sender};
 use recadero_sender::dns::system::SystemLookup;
 use recadero_sender::resolve::Lookup;
@@ -83,6 +84,7 @@ pub async fn check_egress(settings: &Settings, url: Option<&Url>, clock: &Clock)
     };
     let egress = &settings.egress;
     let options = HttpOptions {
+        renewal_of_roots: Default::default(),
         timeout: settings.policy.timeout,
         extra_roots: egress.extra_roots.clone(),
         egress_proxy: egress.proxy.clone(),
@@ -93,6 +95,7 @@ pub async fn check_egress(settings: &Settings, url: Option<&Url>, clock: &Clock)
         Err(error) => return finding(Severity::Problem, format!("{error}; check RECADERO_CA_FILE")),
     };
     let request = Request {
+        success: SuccessRule::Exactly200,
         workspace: WorkspaceId::trusted("recadero-doctor"),
         begin_by: clock.monotonic() + BEGIN_WITHIN,
         url: Arc::new(url.clone()),

@@ -29,8 +29,6 @@ pub struct Checked {
 struct OfWorkspace {
     checked: Checked,
     warnings: Vec<String>,
-    /// Whether the service is of a release that cannot check.
-    is_unchecked: bool,
 }
 
 /// Checks a file, and prints warnings.
@@ -39,7 +37,7 @@ pub async fn check(client: &Client, file: &File, moves_credentials: bool) -> any
     let checks = stream::iter(&file.workspaces)
         .map(|workspace| check_workspace(client, workspace, restores_ids, moves_credentials));
     let mut checks = checks.buffered(WORKSPACES_AT_ONCE).enumerate();
-    let (mut all, mut is_unchecked) = (Checked::default(), false);
+    let mut all = Checked::default();
     let mut former_ids = 0;
     let mut progress = Progress::new("checked", file.workspaces.len());
     while let Some((index, result)) = checks.next().await {
@@ -48,7 +46,6 @@ pub async fn check(client: &Client, file: &File, moves_credentials: bool) -> any
         former_ids += result.checked.steps.iter().filter_map(|step| former_id(&file.workspaces[index], step)).count();
         all.steps.extend(result.checked.steps);
         all.faults.extend(result.checked.faults.into_iter().map(|fault| fault.inside(&format!("workspaces[{index}]"))));
-        is_unchecked |= result.is_unchecked;
         progress.add();
     }
     if restores_ids {
@@ -59,9 +56,6 @@ pub async fn check(client: &Client, file: &File, moves_credentials: bool) -> any
              archive needs the old ones; see \"Continue without a backup\" in the manual"
         );
     }
-    if is_unchecked {
-        eprintln!("warning: the service is of an earlier release, which cannot check changes before they are made");
-    }
     Ok(all)
 }
 
@@ -70,8 +64,7 @@ async fn restores_ids(client: &Client, file: &File) -> anyhow::Result<bool> {
     let has_id = |workspace: &&Workspace| workspace.endpoints.iter().flatten().any(|endpoint| endpoint.id.is_some());
     let Some(workspace) = file.workspaces.iter().find(has_id) else { return Ok(false) };
     let path = format!("/v1/workspaces/{}/check", workspace.id);
-    let response = client.request_optional(Method::POST, &path, Some(&json!({}))).await?;
-    Ok(response.is_some_and(|response| response["restores_ids"] == true))
+    Ok(client.request(Method::POST, &path, Some(&json!({}))).await?["restores_ids"] == true)
 }
 
 /// The id that the file has for a new endpoint.
@@ -129,12 +122,8 @@ async fn check_workspace(
         confirm_moves(&mut steps);
     }
     let warnings = ignored_statuses(desired, current.as_ref());
-    let mut result = OfWorkspace { checked: Checked { steps: Vec::new(), faults }, warnings, is_unchecked: false };
-    let Some(verdicts) = verdicts(client, &desired.id, &steps).await? else {
-        (result.checked.steps, result.is_unchecked) = (steps, true);
-        return Ok(result);
-    };
-    let mut verdicts = verdicts.into_iter();
+    let mut result = OfWorkspace { checked: Checked { steps: Vec::new(), faults }, warnings };
+    let mut verdicts = verdicts(client, &desired.id, &steps).await?.into_iter();
     for step in steps {
         match step {
             PlannedStep::Delete { .. } => result.checked.steps.push(step),
@@ -144,8 +133,8 @@ async fn check_workspace(
     Ok(result)
 }
 
-/// A result for each step that is no deletion. `None` if the service does not know the request.
-async fn verdicts(client: &Client, id: &str, steps: &[PlannedStep]) -> anyhow::Result<Option<Vec<Value>>> {
+/// A result for each step that is no deletion.
+async fn verdicts(client: &Client, id: &str, steps: &[PlannedStep]) -> anyhow::Result<Vec<Value>> {
     let (mut workspace, mut parts, mut part_bytes) = (None, vec![Vec::new()], 0);
     for step in steps {
         let endpoint = match step {
@@ -170,16 +159,14 @@ async fn verdicts(client: &Client, id: &str, steps: &[PlannedStep]) -> anyhow::R
     let (path, mut verdicts, mut totals) = (format!("/v1/workspaces/{id}/check"), Vec::new(), Value::Null);
     for endpoints in parts.into_iter().filter(|part| workspace.is_some() || !part.is_empty()) {
         let body = json!({"workspace": workspace, "endpoints": endpoints, "totals": totals});
-        let Some(mut response) = client.request_optional(Method::POST, &path, Some(&body)).await? else {
-            return Ok(None);
-        };
+        let mut response = client.request(Method::POST, &path, Some(&body)).await?;
         if workspace.is_some() && verdicts.is_empty() {
             verdicts.push(response["workspace"].take());
         }
         verdicts.extend(response["endpoints"].as_array().into_iter().flatten().cloned());
         totals = json!({"endpoints": response["totals"]["endpoints"], "conditions_bytes": response["totals"]["conditions_bytes"]});
     }
-    Ok(Some(verdicts))
+    Ok(verdicts)
 }
 
 impl OfWorkspace {

@@ -69,9 +69,6 @@ impl Client {
         for endpoint in endpoints {
             let path = format!("{path}/{}/reveal-secret?export=true", endpoint["id"].as_str().context(OTHER_RELEASE)?);
             let Some(endpoint) = self.request_optional(Method::POST, &path, None).await? else { continue };
-            if !endpoint["export"].is_object() {
-                bail!("the service is of an earlier release, which cannot export secrets; upgrade it first");
-            }
             revealed.push(endpoint);
         }
         Ok(revealed)

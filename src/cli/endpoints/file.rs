@@ -9,6 +9,7 @@ use std::fmt;
 use std::sync::LazyLock;
 
 use recadero_api::endpoints::EndpointView;
+use recadero_api::endpoints::create::Create;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{WORKSPACE_RULE, WorkspaceId};
 use recadero_core::parsing::input::mistake::Mistake;
@@ -23,7 +24,11 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::PartialSchema;
 
-use crate::input::yaml::{self, Document};
+use crate::input::yaml::Document;
+
+/// The fields of [`Workspace`].
+const WORKSPACE_FIELDS: [&str; 9] =
+    ["id", "plan", "name", "notify", "locale", "rate", "keep_payloads", "log_days", "endpoints"];
 
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -52,8 +57,16 @@ impl Fault {
 }
 
 impl File {
-    pub fn read(document: &Document) -> Result<Self, Mistake> {
-        document.read_ignoring(is_read_only)
+    pub fn read(document: &Document<'_>) -> Result<Self, Mistake> {
+        let (file, others) = document.read_with_others()?;
+        for path in others {
+            check_other_field(document, &path)?;
+        }
+        if let Some(place) = document.rounded_number("conditions") {
+            let sentence = "has a number with too many digits for YAML; write this condition as JSON in single quotes";
+            return Err(Mistake { field: String::new(), place: Some(place), sentence: sentence.to_owned() });
+        }
+        Ok(file)
     }
 
     /// Cleans the ids and names, and checks what the API cannot.
@@ -79,15 +92,21 @@ impl File {
     }
 }
 
-/// Whether a field that a struct of the file lacks is one that responses have.
-fn is_read_only(struct_name: &str, field: &str) -> bool {
-    static ENDPOINT_SCHEMA: LazyLock<Value> = LazyLock::new(|| json!(EndpointView::schema()));
-    match struct_name {
-        "Workspace" => field == "entitled",
-        // Commands such as `endpoints show --json` add `workspace` to the response.
-        "Endpoint" => field == "workspace" || ENDPOINT_SCHEMA["properties"].get(field).is_some(),
-        _ => false,
+/// Refuses a field that a workspace or an endpoint of the file lacks, unless responses have it.
+fn check_other_field(document: &Document<'_>, path: &str) -> Result<(), Mistake> {
+    static RESPONSE: LazyLock<Value> = LazyLock::new(|| json!(EndpointView::schema()));
+    let (_, name) = path.split_once("].").unwrap_or_default();
+    let Some((_, name)) = name.strip_prefix("endpoints[").and_then(|rest| rest.split_once("].")) else {
+        return if name == "entitled" { Ok(()) } else { Err(document.unknown_field(path, &WORKSPACE_FIELDS)) };
+    };
+    // Commands such as `endpoints show --json` add `workspace` to the response.
+    if name == "workspace" || RESPONSE["properties"].get(name).is_some() {
+        return Ok(());
     }
+    let request = json!(Create::schema());
+    let known: Vec<&str> =
+        request["properties"].as_object().into_iter().flat_map(Map::keys).map(String::as_str).collect();
+    Err(document.unknown_field(path, &known))
 }
 
 /// YAML ends the text after `>` or `|` with a line break.
@@ -409,27 +428,9 @@ pub struct Pattern(Value);
 
 impl<'de> Deserialize<'de> for Pattern {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct PatternVisitor;
-        impl<'de> Visitor<'de> for PatternVisitor {
-            type Value = Value;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a pattern")
-            }
-
-            /// That of a file.
-            fn visit_str<E: de::Error>(self, json: &str) -> Result<Value, E> {
-                let invalid =
-                    |_| E::custom("is text that is not valid JSON; write the pattern as YAML, or mend the JSON");
-                PatternJson::parse(json).map(|pattern| pattern.to_value()).map_err(invalid)
-            }
-
-            /// That of a response.
-            fn visit_newtype_struct<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
-                Value::deserialize(deserializer)
-            }
-        }
-        deserializer.deserialize_newtype_struct(yaml::PATTERN, PatternVisitor).map(Self)
+        let pattern = PatternJson::parse(&Value::deserialize(deserializer)?.to_string());
+        let invalid = "is text that is not valid JSON; write the pattern as YAML, or mend the JSON";
+        pattern.map(|pattern| Self(pattern.to_value())).map_err(|_| de::Error::custom(invalid))
     }
 }
 

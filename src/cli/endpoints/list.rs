@@ -10,7 +10,7 @@ use super::client::WORKSPACES_AT_ONCE;
 use super::progress::Progress;
 use crate::cli::client::{Api, Client, OTHER_RELEASE, Record, Refusal, with_query, workspace_path};
 use crate::cli::output::{self, first_of, text};
-use crate::input::flags::{self, Cleaned};
+use crate::input::flags::{self, Trimmed};
 
 /// The most endpoints that the API finds across workspaces.
 const FOUND_MAX: usize = 500;
@@ -28,7 +28,7 @@ Examples:
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
     /// Workspace of the endpoints
-    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::workspace))]
     workspace: Option<WorkspaceId>,
     /// Only endpoints with this status
     #[arg(long, value_parser = ["enabled", "disabled", "paused"])]

@@ -128,7 +128,7 @@ fn match_endpoints(desired: &[Endpoint], stored: &[Endpoint]) -> Vec<Option<usiz
     // Two different external ids are two endpoints, even at one URL.
     match_by(|it| it.external_id.is_none().then(|| normalized(&it.url)), |it| Some(normalized(&it.url)));
     match_by(|it| Some(normalized(&it.url)), |it| it.external_id.is_none().then(|| normalized(&it.url)));
-    // Earlier releases stored an invisible character of a URL in percent-encoding.
+    // A stored URL can have an invisible character in percent-encoding.
     match_by(
         |it| it.external_id.is_none().then(|| normalized(&it.url)),
         |it| Url::parse(&it.url).ok().map(String::from),
@@ -267,7 +267,7 @@ fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<
     if desired.auth.as_ref().is_some_and(|auth| !has_secret(auth)) {
         return Err(Fault::new("auth", "that of a new endpoint needs its password or client_secret"));
     }
-    // Settings with their default values are left out. An earlier release would refuse those that it does not know.
+    // Settings with their default values are left out.
     let mut body = desired.fields();
     body.remove("id");
     body.remove("status");
@@ -439,7 +439,7 @@ workspaces:
 ";
         assert!(steps(new_header).unwrap_err().contains("the new header x-c needs a value"));
         for invalid in ["workspaces: [{id: a, plan: b, plans: c}]", "workspace: []", "workspaces: [{plan: b}]"] {
-            assert!(Document::parse(invalid).unwrap().read::<File>().is_err(), "{invalid}");
+            assert!(File::read(&Document::parse(invalid).unwrap()).is_err(), "{invalid}");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_core::clock::Clock;
+use recadero_core::process::clock::Clock;
 
 /// Fewer workspaces are done before anybody wonders.
 const WORKSPACES_MIN: usize = 200;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::bail;
-use recadero_core::clock::rfc3339;
+use recadero_core::process::clock::rfc3339;
 use serde_json::{Value, json};
 
 use super::Target;
@@ -153,17 +153,11 @@ fn request(selection: &Selection, dry_run: bool) -> Value {
         "contact_id": selection.contact_id,
         "state": selection.state,
         "reason": selection.reason,
+        "exclude_discarded": selection.exclude_discarded,
     });
-    let mut request = json!({"filter": filter, "dry_run": dry_run});
+    let mut request = json!({"filter": filter, "missed": selection.missed, "dry_run": dry_run});
     if let Some(archive) = selection.archive {
         request["archive"] = archive.into();
-    }
-    // An earlier release refuses these fields.
-    if selection.exclude_discarded {
-        request["filter"]["exclude_discarded"] = true.into();
-    }
-    if selection.missed {
-        request["missed"] = true.into();
     }
     request
 }

@@ -7,8 +7,8 @@ use std::io::IsTerminal;
 
 use anyhow::{Context, bail};
 use recadero_api::request::time;
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::process::clock::rfc3339;
 use reqwest::StatusCode;
 use serde_json::json;
 
@@ -16,7 +16,7 @@ use super::{Target, list};
 use crate::cli::client::{Api, Client, Record, Refusal, endpoint_path};
 use crate::cli::output::{self, count, text};
 use crate::command::UsageError;
-use crate::input::flags::{self, Cleaned};
+use crate::input::flags::{self, Trimmed};
 
 /// The reasons for which the service disables an endpoint by itself.
 const AUTOMATIC_REASONS: [&str; 3] = ["quota", "exhausted", "gone"];
@@ -33,10 +33,10 @@ Examples:
 #[command(after_long_help = EXAMPLES)]
 pub struct Enable {
     /// Workspace of the endpoint; with --disabled-since, the default is all workspaces
-    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::workspace))]
     workspace: Option<WorkspaceId>,
     /// Id of the endpoint
-    #[arg(value_parser = Cleaned(flags::endpoint), requires = "workspace", required_unless_present = "disabled_since")]
+    #[arg(value_parser = Trimmed(flags::endpoint), requires = "workspace", required_unless_present = "disabled_since")]
     endpoint: Option<EndpointId>,
     /// Enable all that were disabled automatically since then: a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago
     ///

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use recadero_api::setup::verify::SignatureCheck;
-use recadero_core::clock::{millis, rfc3339};
 use recadero_core::credentials::custom_signature::{Content, CustomSignature};
 use recadero_core::json::compact;
 use recadero_core::parsing::text::escape_invisible;
+use recadero_core::process::clock::{millis, rfc3339};
 use recadero_core::webhook::header_names::{
     WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID, X_WEBHOOK_SEQUENCE,
 };
@@ -239,14 +239,14 @@ mod tests {
     #[test]
     fn only_a_terminal_gets_times_and_colours() {
         let diagnosis = Diagnosis { standard: Err(Mistake::Hexadecimal), body: Ok(vec![0]), custom: None };
-        let text = write(Format::Text(Style::Plain), b"{}", Some(&diagnosis));
+        let text = write(Format::Text(Style { has_times: false, has_colours: false }), b"{}", Some(&diagnosis));
         let first = "e1  message.sent  attempt 2  X-Webhook-Signature ok, webhook-signature WRONG  answered 200";
         assert_eq!(text.lines().next(), Some(first));
         assert_eq!(
             text.lines().skip(1).collect::<Vec<_>>(),
             ["  webhook-signature: the signature is in hexadecimal; it must be in base64", "{}",]
         );
-        let terminal = write(Format::Text(Style::Terminal), b"{}", Some(&diagnosis));
+        let terminal = write(Format::Text(Style { has_times: true, has_colours: true }), b"{}", Some(&diagnosis));
         assert!(terminal.contains("09:00:00") && terminal.contains("\x1b[31mWRONG\x1b[0m"), "{terminal:?}");
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use recadero_amqp::AmqpPublisher;
 use recadero_core::ids::WorkspaceId;
-use recadero_core::publisher::{OutgoingMessage, Publisher};
+use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
 use reqwest::StatusCode;
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use serde_json::Value;
@@ -130,7 +130,7 @@ async fn post(http: &reqwest::Client, url: &str, token: &ApiToken, event: &Event
         }
         let body: Value = serde_json::from_slice(&response.bytes().await?).unwrap_or_default();
         let detail = body["detail"].as_str().unwrap_or("no detail");
-        let problem = format!("HTTP {}: {detail}{}", status.as_u16(), token.advice(status.as_u16()));
+        let problem = format!("HTTP {}: {detail}", status.as_u16());
         let is_of_type = body["code"] == "invalid_event_type";
         return Err(if is_of_type { PostError::UnknownType(problem) } else { PostError::Refused(problem) });
     }

@@ -8,8 +8,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use recadero_core::events::event::Event;
+use recadero_core::events::message::{FieldValue, Message, Properties, Tag};
 use recadero_core::events::sources::Sources;
-use recadero_core::message::{FieldValue, Message, Properties, Tag};
 use recadero_core::parsing::input::json;
 use recadero_core::parsing::text::escape_invisible;
 use serde::Deserialize;
@@ -64,7 +64,7 @@ pub async fn check(path: &Path, count: Option<u64>, sources: &Sources, rules: &E
     {
         checked += 1;
         let message = message(json, sources).with_context(|| format!("line {line}"))?;
-        match message.decode_with(sources, &rules.types, rules.event_bytes_max) {
+        match message.decode(sources, &rules.types, rules.event_bytes_max) {
             Ok(event) => println!("line {line}: accepted\n{}", describe(&event, &message, sources, rules)),
             Err(rejection) if sources.discards(&message, &rejection, rules.types.unknown()) => {
                 println!("line {line}: ignored: {}", escape_invisible(&rejection.detail));

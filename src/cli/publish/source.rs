@@ -4,12 +4,13 @@ use std::path::Path;
 
 use anyhow::{Context, bail};
 use bytes::Bytes;
+use encoding_rs::{Decoder, DecoderResult, UTF_8};
 use recadero_core::events::event::reject_non_object;
 use recadero_core::events::event_types::Description;
 use recadero_core::ids::{EventId, EventType};
 use recadero_core::json;
 use recadero_core::json::Field;
-use recadero_core::parsing::input::file::Decoder;
+use recadero_core::parsing::input::file::NotText;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use uuid::Uuid;
 
@@ -126,7 +127,7 @@ impl File {
     }
 
     fn new(reader: Box<dyn AsyncRead + Unpin>) -> Self {
-        Self { reader, decoder: Decoder::default(), splitter: Splitter::default(), end: None, line: 0 }
+        Self { reader, decoder: UTF_8.new_decoder(), splitter: Splitter::default(), end: None, line: 0 }
     }
 
     async fn next(&mut self) -> anyhow::Result<Option<Event>> {
@@ -148,11 +149,16 @@ impl File {
 
     /// Reads a piece. Returns whether it was the last.
     async fn read(&mut self) -> anyhow::Result<bool> {
-        let (mut bytes, mut text) = (Vec::with_capacity(BUFFER_BYTES), String::new());
+        let mut bytes = Vec::with_capacity(BUFFER_BYTES);
         let is_last = self.reader.read_buf(&mut bytes).await.context("--file")? == 0;
-        let decoded = self.decoder.push(&bytes, is_last, &mut text);
+        let room = self.decoder.max_utf8_buffer_length_without_replacement(bytes.len());
+        let mut text = String::with_capacity(room.expect("the bytes are in memory"));
+        let (result, _) = self.decoder.decode_to_string_without_replacement(&bytes, &mut text, is_last);
         self.splitter.push(&text)?;
-        decoded.context("--file")?;
+        if result != DecoderResult::InputEmpty {
+            return Err(NotText { line: self.splitter.line(), encoding: self.decoder.encoding().name() })
+                .context("--file");
+        }
         if is_last { self.splitter.finish().map(|()| true) } else { Ok(false) }
     }
 }

@@ -44,6 +44,11 @@ impl Splitter {
         Ok(())
     }
 
+    /// The line that has not ended, from 1.
+    pub fn line(&self) -> u64 {
+        self.ended_lines + 1
+    }
+
     /// Takes the end of the text.
     pub fn finish(&mut self) -> anyhow::Result<()> {
         self.end_value();
@@ -62,7 +67,7 @@ impl Splitter {
         if !byte.is_ascii_whitespace() {
             self.previous = byte;
         }
-        let line = self.ended_lines + 1;
+        let line = self.line();
         match (&mut self.current, byte) {
             (Some(value), _) => value.json.push(byte),
             (None, b'[') if self.array_line.is_none() => return self.array_line = Some(line),

@@ -195,7 +195,6 @@ fn a_large_file_has_the_same_schemas_as_a_small_one() {
 #[test]
 fn a_file_beyond_the_limits_is_refused() {
     assert_eq!(one(&with_aliases(2_001, 1)), Err("the file has 2001 event types; the maximum is 2000".to_owned()));
-    assert!(one(&with_aliases(257, 66 << 10)).expect_err("too large").starts_with("its aliases stand for more than"));
     let file = tempfile::NamedTempFile::new().expect("a file");
     file.as_file().set_len((8 << 20) + 1).expect("a length");
     let problem = read(file.path().to_str().expect("UTF-8")).expect_err("too large");

@@ -1,27 +1,37 @@
 //! Variants of values, and the examples in help and errors.
 
-use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
-use recadero_core::parsing::text::all_invisible;
-
 use super::*;
 
 fn described(pairs: &[(&str, &str)]) -> String {
     format!("{:?}", with(pairs).map_err(|error| error.to_string()))
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(40), ..ProptestConfig::default() })]
+fn valid_values() -> impl Iterator<Item = (&'static str, &'static str)> {
+    VALUES.iter().flat_map(|(name, valid, _)| valid.iter().map(|value| (*name, *value)))
+}
 
-    #[test]
-    fn margins_and_quotation_marks_make_no_difference(
-        (name, value) in prop::sample::select(VALUES.iter().flat_map(|(name, valid, _)| valid.iter().map(|it| (*name, *it))).collect::<Vec<_>>()),
-        margin in proptest::string::string_regex(&format!("[ \t\r\n\u{a0}{}]{{0,2}}", all_invisible())).unwrap(), quote in "[\"']?",
-    ) {
-        prop_assume!(!["redis-password", "console-name", "admin-tokens", "token-keys"].contains(&name));
-        let variant = format!("{margin}{quote}{value}{quote}{margin}");
-        prop_assert_eq!(described(&[(name, &variant)]), described(&[(name, value)]));
+#[test]
+fn white_space_around_a_value_makes_no_difference() {
+    for (name, value) in valid_values() {
+        assert_eq!(described(&[(name, &format!(" \t{value}\u{a0}\r\n"))]), described(&[(name, value)]), "{name}");
     }
+}
+
+#[test]
+fn quotation_marks_and_invisible_characters_are_refused_with_the_name_of_the_option() {
+    let is_literal = |name: &str| name.ends_with("-username") || name.ends_with("-password");
+    for (name, value) in
+        valid_values().filter(|(name, _)| !is_literal(name) && !["console-name", "token-keys"].contains(name))
+    {
+        for variant in [format!("\"{value}\""), format!("\u{200b}{value}")] {
+            assert_eq!(with(&[(name, &variant)]).expect_err(&variant).flag(), Some(name), "{variant}");
+        }
+    }
+}
+
+fn has_choices(name: &str) -> bool {
+    let command = options::Serve::augment_args(clap::Command::new("serve"));
+    command.get_arguments().any(|option| option.get_long() == Some(name) && !option.get_possible_values().is_empty())
 }
 
 #[test]
@@ -30,45 +40,35 @@ fn letter_case_makes_no_difference_where_it_has_one_meaning() {
         ("roles", "API, Router", "api,router"),
         ("allow-http", "True", "true"),
         ("console-spanish", "es-es", "es-ES"),
-        ("redis-url", "REDIS://h", "redis://h"),
         ("allow-ports", "ALL", "all"),
-        ("backlog-max-age", "72H 5Min", "72h 5m"),
+        ("preset", "General", "general"),
         ("max-event-bytes", "1mib", "1MiB"),
     ] {
         assert_eq!(described(&[(name, variant)]), described(&[(name, clean)]));
+    }
+    for (name, value) in valid_values().filter(|(name, _)| has_choices(name)) {
+        assert_eq!(described(&[(name, &value.to_uppercase())]), described(&[(name, value)]), "{name}");
     }
     assert!(with(&[("quota-window", "30M")]).expect_err("months").problem.ends_with("M means months, and m minutes"));
 }
 
 #[test]
-fn durations_are_a_list_if_a_unit_repeats() {
+fn durations_in_a_list_need_commas() {
     let seconds =
         |text| with(&[("retry-delays", text)]).map(|it| it.policy.retry_delays.iter().map(Duration::as_secs).collect());
-    for (text, expected) in
-        [("1s 1s 1s", &[1, 1, 1][..]), ("30 s 1m 2m", &[30, 60, 120]), ("1m 30s", &[90]), ("1m30s, 2m", &[90, 120])]
-    {
-        assert_eq!(seconds(text), Ok(expected.to_vec()), "{text}");
+    assert_eq!(seconds("1m30s, 2m"), Ok(vec![90, 120]));
+    for text in ["30s 60s", "1m 30s", "10s,30s 1m"] {
+        assert!(seconds(text).expect_err(text).problem.contains("commas between the durations"), "{text}");
     }
-    assert!(
-        seconds("1m 30s 1m 30s").expect_err("ambiguous").problem.contains("separate several durations with commas")
-    );
 }
 
 #[test]
-fn a_value_that_works_as_it_is_stays_and_is_warned_of() {
-    let options = ServeOptions::from_pairs([
-        ("admin-tokens", TOKEN),
-        ("redis-password", "\"sw0rdfish\""),
-        ("retry-delays", "30s 1m"),
-    ]);
+fn a_password_keeps_its_quotation_marks_and_is_warned_of() {
+    let options = ServeOptions::from_pairs([("admin-tokens", TOKEN), ("redis-password", "\"sw0rdfish\"")]);
     let settings = options.check().expect("valid");
     assert!(settings.store.urls[0].reveal().contains("%22sw0rdfish%22"));
-    assert_eq!(settings.policy.retry_delays, [Duration::from_secs(90)]);
     let warnings = options.warnings();
-    assert_eq!(
-        warnings.iter().map(ConfigError::flag).collect::<Vec<_>>(),
-        [Some("redis-password"), Some("retry-delays")]
-    );
+    assert_eq!(warnings.iter().map(ConfigError::flag).collect::<Vec<_>>(), [Some("redis-password")]);
     assert!(!format!("{warnings:?}").contains(PASSWORD));
 }
 

@@ -86,7 +86,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("console-sign-in-url", &["https://app.example.com/sign-in"], &["app"]),
     (
         "timeout",
-        &["1ms", "5s", "5m", "5 s", "1m 30s", "5S", "250MS"],
+        &["1ms", "5s", "5m", "5 s", "1m 30s"],
         &["5", "0s", "6m", "1h30m", "-5s", "5M", "s", "٥s", "99999999999999999h"],
     ),
     ("timeout-max", &["5s", "20s"], &["30", "0s", "4s", "21s", "6m"]),

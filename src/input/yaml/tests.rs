@@ -47,8 +47,6 @@ fn text_stays_text() {
         read::<Account>("{username: 1.10, password: 0012, lanes: '1_0', recover: Yes, events: [true, 'null']}");
     let (username, password, events) = ("1.10".into(), "0012".into(), vec!["true".into(), "null".into()]);
     assert_eq!(account, Ok(Account { username, password, lanes: 10, recover: true, events }));
-    let operators = json!({"exists": false, "numeric": [">", 1000], "a": {"exists": ["no"]}});
-    assert_eq!(read::<Value>("{exists: no, numeric: ['>', +1_000], a: {exists: [no]}}"), Ok(operators));
 }
 
 #[test]
@@ -60,22 +58,28 @@ fn anchors_merge_keys_and_empty_documents_are_resolved() {
 
 #[test]
 fn a_mistake_has_its_place_and_its_cause() {
-    let laughs: String = (1..12).map(|n| format!("- &a{n} [{}]\n", format!("*a{},", n - 1).repeat(9))).collect();
     for (text, expected) in [
         ("# nothing", "the file is empty"),
         ("lanes: 1\nlane: 2", "line 2 column 1: lane: unknown field; did you mean lanes?"),
-        ("lanes: 1\nlanes: 2", "line 2 column 1: the file sets the field lanes twice"),
+        ("lanes: 1\nlanes: 2", "line 2 column 1: the file sets this field twice"),
         ("lanes: 70000", "line 1 column 8: lanes: must be a whole number from 0 to 65535"),
         ("events: [null]", "line 1 column 10: events[0]: must be text"),
-        ("events: a", "line 1 column 9: events: must be a list, but is text"),
+        ("events: a", "line 1 column 9: events: must be a list"),
         ("events:\n\t- a", "indented with a tab; use spaces"),
         ("events: [*]", "begins with * or &, and is no alias or anchor; put the text in single quotes"),
         ("lanes: 1\n---\nlanes: 2", "line 3 column 1: the file has a second document"),
-        (&format!("- &a0 a\n{laughs}"), "has aliases that stand for more than 268435456 bytes"),
-        (&"[".repeat(100_000), "more than 128 levels"),
     ] {
         let mistake = read::<Account>(text).unwrap_err();
         assert!(mistake.contains(expected), "{mistake}");
+    }
+}
+
+#[test]
+fn a_small_file_cannot_fill_the_memory_or_the_stack() {
+    let laughs: String = (1..12).map(|n| format!("- &a{n} [{}]\n", format!("*a{},", n - 1).repeat(9))).collect();
+    for text in [format!("- &a0 a\n{laughs}"), "[".repeat(100_000), "[".repeat(200) + &"]".repeat(200)] {
+        let mistake = read::<serde::de::IgnoredAny>(&text).unwrap_err();
+        assert!(mistake.contains("is nested too deeply") || mistake.contains("stands for too much"), "{mistake}");
     }
 }
 

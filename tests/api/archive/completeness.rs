@@ -2,8 +2,8 @@
 
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::clock::millis;
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::process::clock::millis;
 use recadero_core::settings::policy::Limits;
 use serde_json::{Value, json};
 

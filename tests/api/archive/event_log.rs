@@ -308,39 +308,3 @@ async fn a_page_with_payloads_is_bounded_in_bytes() {
     assert_eq!(it.get(&path).await.body["data"].as_array().unwrap().len(), 21);
     assert_eq!(it.all(&path).await.len(), 30);
 }
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn files_of_the_previous_format_are_searched_without_indexes_also_after_a_merge() {
-    let it = Archived::start(StoreKind::Redis).await;
-    let endpoint = it.endpoint().await;
-    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
-    for (id, format) in [("first", 5), ("second", 6), ("third", 6)] {
-        redis::cmd("HSET").arg("t:meta").arg("schema").arg(format).exec(&mut redis).unwrap();
-        it.store.heartbeat(None).await.unwrap();
-        assert_eq!(it.store.format(), format);
-        it.append_for(&endpoint, 0, id, Some("ana"), "{}").await;
-        it.attempt(&endpoint, FAILED, AfterFailure::Drop).await;
-        it.deliver_new(&endpoint, names(id, 0..5)).await;
-        let missed = r#"{"archive": true, "missed": true, "dry_run": true, "filter": {"since": "2026-01-01"}}"#;
-        assert_eq!(it.post(&format!("{endpoint}/replay"), missed).await.status, if format == 5 { 409 } else { 200 });
-        it.after(if id == "first" { HOUR } else { 8 * DAY }).await;
-        let has_index = it.has_bytes(&ContactHash::of("ana").0.to_be_bytes()).await;
-        assert_eq!(has_index, format == 6);
-    }
-    for _ in 0..2 {
-        for list in ["events?contact_id=ana", "attempts?contact_id=ana", "attempts?outcome=failed"] {
-            let base = if list.starts_with("events") { "/v1/workspaces/acme" } else { &endpoint };
-            for limit in [1, 50] {
-                assert_eq!(
-                    ids(&it.all(&format!("{base}/{list}&limit={limit}")).await),
-                    ["third", "second", "first"],
-                    "{list}"
-                );
-            }
-        }
-        it.clean().await;
-        it.pass(HOUR);
-    }
-    assert_eq!(it.files().await.len(), 2, "the first two are merged");
-}

@@ -1,5 +1,7 @@
 //! A service with an archive, whose files the test writes when it lets time pass.
 
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::store::short_forms::ShortForms;
 use std::ops::{Deref, Range};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -9,14 +11,14 @@ use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use object_store::memory::InMemory;
 use object_store::{ObjectStore, ObjectStoreExt};
-use recadero::archive::{Archive, Exported, Parts, Selection};
-use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
-use recadero::store::history::EventState;
+use recadero_archive::{Archive, Exported, Parts, Selection};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::clock::Clock;
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{ArchivePolicy, Limits, Policy};
+use recadero_core::store::history::EventState;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
@@ -315,6 +317,8 @@ fn open(
     clock: Clock,
 ) -> Arc<Archive> {
     Arc::new(Archive::new(Parts {
+        event_types: EventTypes::new([]),
+        plans: Policy::default().plans,
         storage: storage::gated(objects.clone(), way.clone()),
         store: service.store.clone(),
         partitions: PARTITIONS,

@@ -5,8 +5,8 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use recadero_core::clock::{Clock, TimeSource, millis};
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::process::clock::{Clock, TimeSource, millis};
 use recadero_core::store::journal::{ArchiveLink, LinkState, Record};
 use serde_json::{Value, json};
 
@@ -276,7 +276,7 @@ async fn one_read_of_a_journal_is_bounded_by_the_size_of_its_bodies_after_decomp
     for id in names("e", 0..12) {
         it.append_body(&endpoint, &id, &format!(r#"{{"text":"{}"}}"#, "x".repeat(1 << 20))).await;
     }
-    let slice = it.store.journal().unwrap().read_journal_from(it.partition(), None).await.unwrap();
+    let slice = it.store.journal().unwrap().read_journal_slice(it.partition(), None, None).await.unwrap();
     assert_eq!((slice.records.len(), slice.has_more), (8, true));
     assert_eq!(it.all(EVENTS).await.len(), 12);
 }
@@ -289,9 +289,9 @@ async fn the_records_of_workspaces_without_readers_are_not_decoded() {
     let journal = it.store.journal().unwrap();
     let read_for = async |workspace: &str| {
         let workspaces = BTreeSet::from([WorkspaceId::trusted(workspace)]);
-        journal.read_journal_for(it.partition(), None, &workspaces).await.unwrap().records
+        journal.read_journal_slice(it.partition(), None, Some(&workspaces)).await.unwrap().records
     };
-    let mut expected = journal.read_journal_from(it.partition(), None).await.unwrap().records;
+    let mut expected = journal.read_journal_slice(it.partition(), None, None).await.unwrap().records;
     assert_eq!(read_for("acme").await, expected);
     for (_, record) in &mut expected[1..5] {
         *record = Record::Nothing;

@@ -21,7 +21,7 @@ async fn long_backlog(service: &Service) -> String {
 
 /// Redis knows a script once it has run it.
 async fn has_searched(service: &Service) -> bool {
-    let (_, script) = recadero::store::redis::scripts().find(|(name, _)| *name == "search_lane").unwrap();
+    let (_, script) = recadero_redis::scripts().find(|(name, _)| *name == "search_lane").unwrap();
     let client = redis::Client::open(service.redis_url()).unwrap();
     let mut connection = client.get_multiplexed_async_connection().await.unwrap();
     let known: Vec<bool> =

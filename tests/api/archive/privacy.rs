@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::store::journal::POSITIONS_PER_MS;
 use serde_json::Value;
 

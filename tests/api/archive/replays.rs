@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero::archive::Owner;
+use recadero_archive::Owner;
 use recadero_core::ids::{LaneId, Partition};
 use recadero_core::settings::policy::Limits;
 use serde_json::{Value, json};

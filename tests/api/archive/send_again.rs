@@ -261,27 +261,3 @@ async fn lost_events_name_their_copies_and_a_gap_of_the_archive(kind: StoreKind)
         assert!(page.contains("Lost</dt><dd class=\"bad\">3<") && !page.contains("id=\"dropped\""), "{page}");
     }
 }
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn before_format_8_discarded_events_are_counted_because_they_are_sent() {
-    let it = Archived::start(StoreKind::Redis).await;
-    let endpoint = it.endpoint().await;
-    it.append(&endpoint, "discarded").await;
-    it.post(&format!("{endpoint}/disable"), "").await;
-    it.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await;
-    it.drop_event(&endpoint, "dropped").await;
-    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
-    let mut browser = Browser::of(&it, "acme", false).await;
-    for (format, status, label) in [(7, 409, "Resend 2 events"), (8, 200, "Resend 1 event")] {
-        redis::cmd("HSET").arg("t:meta").arg("schema").arg(format).exec(&mut redis).unwrap();
-        it.store.heartbeat(None).await.unwrap();
-        let request = r#"{"dry_run": true, "filter": {"exclude_discarded": true}}"#;
-        assert_eq!(it.post(&format!("{endpoint}/replay"), request).await.status, status);
-        let overview = browser.get(&endpoint.replace("/v1", "/console")).await;
-        let pressed = submit(&mut browser, &overview, "send-again").await;
-        let question = browser.get(location(&pressed)).await.text;
-        assert!(overview.text.contains(label) && question.contains(label), "{question}");
-        assert_eq!(question.contains("This includes any events that were skipped"), format == 7);
-    }
-}

@@ -1,9 +1,10 @@
 //! Lists, single events and replays agree on what became of an event (contract, *State of an event*).
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::settings::policy::Limits;
 use recadero_core::store::lease::{Claim, ClaimRequest, Token};
 use serde_json::{Value, json};
@@ -78,7 +79,7 @@ async fn queue(it: &Archived, endpoint: &str, request: Value) {
 async fn bodies(it: &Archived, endpoint: &str) -> Vec<String> {
     let request = [ClaimRequest::new(lane(endpoint, 0), Token(7), None)];
     let mut bodies = Vec::new();
-    while let Claim::Leased(lease) = it.store.claim(&request).await.unwrap().remove(0) {
+    while let Claim::Leased(lease) = it.store.claim_uncached(&request).await.unwrap().remove(0) {
         bodies.push(String::from_utf8(lease.event.body.to_vec()).unwrap());
         it.deliver(endpoint).await;
     }
@@ -268,7 +269,11 @@ async fn sending_dropped_events_again_takes_the_lost_ones_and_not_copies_of_deli
 }
 
 /// Drops 500 events at several endpoints, recovers them, and reads one page with all of them.
-async fn assert_a_page_shows_recovered_events(it: &mut Archived, endpoints: usize) {
+async fn assert_a_page_shows_recovered_events(
+    it: &mut Archived,
+    endpoints: usize,
+    recover: impl AsyncFn(&Archived, &str),
+) {
     let mut paths = Vec::new();
     for _ in 0..endpoints {
         paths.push(it.endpoint().await);
@@ -278,8 +283,7 @@ async fn assert_a_page_shows_recovered_events(it: &mut Archived, endpoints: usiz
     }
     for endpoint in &paths {
         discard(it, endpoint).await;
-        it.after(HOUR).await.post(&format!("{endpoint}/replay"), &of_dropped(false).to_string()).await;
-        assert_eq!(deliver_replay(it, endpoint).await, 500);
+        recover(it, endpoint).await;
     }
     it.after(8 * DAY).await;
     it.restart().await;
@@ -295,22 +299,30 @@ async fn assert_a_page_shows_recovered_events(it: &mut Archived, endpoints: usiz
 
 #[tokio::test]
 async fn a_full_page_of_recovered_events_is_delivered_at_every_endpoint() {
-    assert_a_page_shows_recovered_events(&mut Archived::start(StoreKind::Memory).await, 8).await;
+    let replay = async |it: &Archived, endpoint: &str| {
+        it.after(HOUR).await.post(&format!("{endpoint}/replay"), &of_dropped(false).to_string()).await;
+        assert_eq!(deliver_replay(it, endpoint).await, 500);
+    };
+    assert_a_page_shows_recovered_events(&mut Archived::start(StoreKind::Memory).await, 8, replay).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn copies_that_the_previous_format_does_not_record_are_found_by_their_attempts() {
+async fn copies_that_format_6_has_not_recorded_are_found_by_their_attempts() {
     let mut it = Archived::start(StoreKind::Redis).await;
-    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
-    redis::cmd("HSET").arg("t:meta").arg("schema").arg(6).exec(&mut redis).unwrap();
-    it.store.heartbeat(None).await.unwrap();
-    assert_a_page_shows_recovered_events(&mut it, 2).await;
-    assert!(!it.has_text("waiting").await, "the previous release would refuse such an entry");
+    let recover = async |it: &Archived, endpoint: &str| {
+        assert!(as_in_format_6(it) > 0, "the drops are in the journal");
+        let recovered = it.after(HOUR).await.post(&format!("{endpoint}/recover"), r#"{"since": "2026-01-01"}"#).await;
+        assert_eq!(it.deliver_all(endpoint).await.len(), 500, "{recovered:?}");
+        assert!(as_in_format_6(it) > 0, "the copies are in the journal");
+    };
+    assert_a_page_shows_recovered_events(&mut it, 2, recover).await;
 
     let endpoint = it.endpoint().await;
     it.drop_event(&endpoint, "resent").await;
+    as_in_format_6(&it);
     resend(&it, &endpoint, "resent").await;
+    as_in_format_6(&it);
     assert_eq!(state(&it, &endpoint, "resent").await, "waiting");
     assert_eq!(count(&it, &endpoint, of_dropped(true)).await, 0);
 }
@@ -366,4 +378,26 @@ async fn the_attempts_of_an_event_stay_in_the_order_of_time_after_redis_has_lost
     let event = it.get(&format!("{endpoint}/events/e")).await.body;
     let outcomes = event["attempts"].as_array().unwrap().iter().map(|attempt| &attempt["outcome"]);
     assert_eq!(Vec::from_iter(outcomes), ["delivered", "failed", "failed"]);
+}
+
+/// Rewrites the journals in Redis as format 6 has them: without records of copies, and without the mark that promises those.
+/// Returns how many elements it has changed.
+fn as_in_format_6(it: &Archived) -> usize {
+    let mut changed = 0;
+    use redis::Commands;
+    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
+    for journal in redis.keys::<_, Vec<String>>("*:journal").unwrap() {
+        for (index, element) in (0..).zip(redis.lrange::<_, Vec<Vec<u8>>>(&journal, 0, -1).unwrap()) {
+            let element = String::from_utf8_lossy(&element);
+            let (time, rest) = element.split_once(' ').unwrap();
+            if rest.starts_with("r ") {
+                redis.lset::<_, _, ()>(&journal, index, format!("{time} n")).unwrap();
+                changed += 1;
+            } else if rest.starts_with("d ") {
+                redis.lset::<_, _, ()>(&journal, index, element.trim_end_matches(" copies")).unwrap();
+                changed += 1;
+            }
+        }
+    }
+    changed
 }

@@ -1,6 +1,6 @@
 //! Signing in to the console with the `console_url` of a token.
 
-use recadero::api::{CODE_TTL, INVALID_TOKENS_MAX};
+use recadero_api::{CODE_TTL, INVALID_TOKENS_MAX};
 
 use crate::console::{Browser, location};
 use crate::service::{Service, StoreKind, TOKEN, send_request};

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use recadero::api::{ConsoleOptions, Spanish, Theme};
 use recadero::config::ServeOptions;
-use recadero::notify::mail::EmailWriter;
+use recadero_api::{ConsoleOptions, Spanish, Theme};
 use recadero_core::reporting::notice::{Notice, NoticeKind};
+use recadero_notify::mail::EmailWriter;
 
 use crate::service::{HttpResponse, Service, StoreKind, TOKEN, lane, send_request};
 
@@ -165,6 +165,7 @@ async fn the_console_uses_the_configured_variant_of_spanish(kind: StoreKind) {
 async fn e_mails_have_the_configured_colour() {
     let service = Service::start(StoreKind::Memory).await;
     let endpoint = service.endpoint().await;
+    service.put("/v1/workspaces/acme", r#"{"plan": "advanced", "notify": ["owner@acme.example"]}"#).await;
     let options = ServeOptions::from_pairs([("admin-tokens", TOKEN), ("console-accent", "#00695c")]);
     let writer = EmailWriter {
         store: service.store.clone(),
@@ -184,6 +185,6 @@ async fn e_mails_have_the_configured_colour() {
         count: None,
         audit: None,
     };
-    let html = writer.write_body(&notice).await.unwrap().html;
+    let html = writer.write(&notice).await.unwrap().expect("recipients").1.html;
     assert!(html.contains("background:#00695c") && !html.contains("#3b3bd6"), "{html}");
 }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use recadero::api::ConsoleOptions;
+use recadero_api::ConsoleOptions;
 use serde_json::json;
 use url::Url;
 

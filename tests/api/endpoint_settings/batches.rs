@@ -1,13 +1,14 @@
 //! `batch`: the setting, and how the API and the console show batches, their followers and their splits.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, ClaimRequest, Commit, Token};
-use recadero::store::records::AttemptRow;
-use recadero::webhook::attempt_row;
-use recadero::webhook::batch::Batch;
 use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, SuccessRule};
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, Token};
+use recadero_core::store::records::AttemptRow;
+use recadero_core::webhook::attempt_row;
+use recadero_core::webhook::batch::Batch;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
@@ -44,7 +45,7 @@ async fn with_events(service: &Service, events: usize) -> (String, String) {
 
 /// Records the next batch as a worker would, with this status as its response.
 async fn send_batch(service: &Service, endpoint: &str, status: u16) -> Batch {
-    let claimed = service.store.claim(&[ClaimRequest::new(lane(endpoint, 0), Token(7), None)]).await.unwrap();
+    let claimed = service.store.claim_uncached(&[ClaimRequest::new(lane(endpoint, 0), Token(7), None)]).await.unwrap();
     let Claim::Leased(lease) = &claimed[0] else { panic!("{claimed:?}") };
     let limits = lease.config.batch.unwrap();
     let followers = service.store.lease_followers(lease, limits).await.unwrap();

@@ -2,12 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::webhook::sign::Secret;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::seek::Seek;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
@@ -167,12 +165,6 @@ async fn writers_and_programs_see_and_keep_the_whole_url_of_a_channel(kind: Stor
 
     test(&service, &path, 200, "ok").await;
     assert_eq!(service.receivers.requests.lock().unwrap().last().unwrap().url.as_str(), SLACK);
-
-    let workspace = WorkspaceId::trusted("acme");
-    let id = EndpointId::trusted(path.rsplit('/').next().unwrap());
-    assert_eq!(service.api.endpoint(&workspace, &id).await.unwrap().config.url, SLACK);
-    assert_eq!(service.api.endpoints_at(&workspace, &Seek::First, 1).await.unwrap()[0].config.url, SLACK);
-    assert_eq!(service.api.read_endpoints(&[(workspace, id)]).await.unwrap()[0].1.config.url, SLACK);
 }
 
 async fn a_masked_url_is_refused_also_after_a_change_to_json(kind: StoreKind) {

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::webhook::sign::Secret;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
@@ -18,7 +18,7 @@ promises! {
     a_refused_creation_can_be_repeated_with_its_idempotency_key,
     a_rotation_returns_a_new_secret_and_both_sign_for_24_hours,
     the_previous_secret_signs_for_the_requested_hours,
-    a_rotation_ignores_unknown_fields,
+    a_rotation_with_an_unknown_field_is_refused_and_changes_nothing,
     x_webhook_signature_is_made_with_the_oldest_active_secret,
     finishing_a_rotation_ends_the_overlap_now_and_can_be_repeated,
     a_rotation_that_would_end_an_overlap_early_is_refused,
@@ -206,11 +206,12 @@ async fn the_previous_secret_signs_for_the_requested_hours(kind: StoreKind) {
     assert_signed_by(&service, &path, &[new]).await;
 }
 
-async fn a_rotation_ignores_unknown_fields(kind: StoreKind) {
+async fn a_rotation_with_an_unknown_field_is_refused_and_changes_nothing(kind: StoreKind) {
     let service = Service::start(kind).await;
-    let (path, _) = create_endpoint(&service).await;
-    let rotated = service.post(&format!("{path}/rotate-secret"), r#"{"reason":"leak","overlap_hours":2}"#).await;
-    assert_eq!((rotated.status, &rotated.body["secret_overlap_until"]), (200, &json!("2026-01-01T02:00:00.000Z")));
+    let (path, created) = create_endpoint(&service).await;
+    let refused = service.post(&format!("{path}/rotate-secret"), r#"{"overlap_hour":0}"#).await;
+    assert!(refused.status == 422 && refused.text.contains("did you mean overlap_hours?"), "{refused:?}");
+    assert_signed_by(&service, &path, &[&created["secret"]]).await;
 }
 
 async fn x_webhook_signature_is_made_with_the_oldest_active_secret(kind: StoreKind) {

@@ -1,8 +1,8 @@
 //! Authentication at receivers: credentials and Ed25519 signatures.
 
-use recadero::webhook::sign::KeyPair;
 use recadero_core::credentials::receiver_auth::ReceiverAuth;
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::webhook::sign::KeyPair;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -1,11 +1,12 @@
 //! `success`: the statuses that count as delivered at an endpoint.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, ClaimRequest, Token};
-use recadero::webhook::attempt_row;
 use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, SuccessRule};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::{Claim, ClaimRequest, Token};
+use recadero_core::webhook::attempt_row;
 use serde_json::{Value, json};
 
 use crate::console::Browser;
@@ -60,7 +61,7 @@ async fn the_headers_of_a_response_are_logged_only_if_the_attempt_has_failed(kin
     let service = Service::start(kind).await;
     let path = service.endpoint().await;
     service.append(&path, "e1").await;
-    let claimed = service.store.claim(&[ClaimRequest::new(lane(&path, 0), Token(7), None)]).await.unwrap();
+    let claimed = service.store.claim_uncached(&[ClaimRequest::new(lane(&path, 0), Token(7), None)]).await.unwrap();
     let Claim::Leased(lease) = &claimed[0] else { panic!("{claimed:?}") };
     let mut attempted =
         FinishedAttempt::new(AttemptResult::Response { status: 204, excerpt: String::new() }, Duration::ZERO);

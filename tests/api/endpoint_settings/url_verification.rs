@@ -11,10 +11,10 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Json, Router};
-use recadero::deliver::resolve::SystemResolver;
-use recadero::deliver::send::{HttpOptions, HttpSender, install_crypto};
-use recadero::webhook::guard::Guard;
-use recadero::webhook::sign::Secret;
+use recadero_core::webhook::guard::Guard;
+use recadero_core::webhook::sign::Secret;
+use recadero_sender::resolve::SystemResolver;
+use recadero_sender::{HttpOptions, HttpSender, install_crypto};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::Notify;
@@ -104,7 +104,12 @@ impl Verifying {
                 api.policy.verify_urls = true;
                 api.guard =
                     Guard { allow_http: true, allow_nets: vec!["127.0.0.2/32".parse().unwrap()], allow_ports: None };
-                let options = HttpOptions { timeout: TIMEOUT, extra_roots: None, egress_proxy: None };
+                let options = HttpOptions {
+                    timeout: TIMEOUT,
+                    extra_roots: None,
+                    renewal_of_roots: Default::default(),
+                    egress_proxy: None,
+                };
                 let (guard, clock) = (Arc::new(api.guard.clone()), api.clock.clone());
                 api.sender = Arc::new(HttpSender::new(&options, guard, Arc::new(SystemResolver), clock).unwrap());
             })

@@ -1,11 +1,12 @@
 //! `retry` and `skip` of events that wait for something other than their own retry.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, ClaimRequest, Commit, Token};
-use recadero::webhook::attempt_row;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, Token};
+use recadero_core::webhook::attempt_row;
 use serde_json::json;
 
 use crate::console::Browser;
@@ -23,7 +24,7 @@ promises! {
 const HOUR: Duration = Duration::from_secs(3_600);
 
 async fn claim(service: &Service, endpoint: &str, index: u16) -> Claim {
-    service.store.claim(&[ClaimRequest::new(lane(endpoint, index), Token(7), None)]).await.unwrap().remove(0)
+    service.store.claim_uncached(&[ClaimRequest::new(lane(endpoint, index), Token(7), None)]).await.unwrap().remove(0)
 }
 
 /// Records that the receiver has answered a claimed event with 429.

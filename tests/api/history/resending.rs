@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::webhook::sign::Secret;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

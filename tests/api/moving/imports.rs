@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use base64::prelude::*;
-use recadero::webhook::sign::{Secret, private_key};
 use recadero_core::settings::policy::Policy;
+use recadero_core::webhook::sign::{Secret, private_key};
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -1,7 +1,5 @@
 //! Paging and sorting of the console's lists, without JavaScript.
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::settings::policy::Limits;
@@ -21,7 +19,6 @@ promises!(
     paging_back_shows_the_same_rejected_events,
     a_page_without_rows_redirects_to_the_first_page,
     webhooks_can_be_sorted_by_column,
-    cursors_of_webhooks_have_the_numbers_that_earlier_releases_read_and_write,
     sorting_keeps_the_filter_and_filtering_keeps_the_order,
     attempts_can_be_sorted_by_duration,
 );
@@ -209,33 +206,6 @@ async fn webhooks_can_be_sorted_by_column(kind: StoreKind) {
     assert_eq!(hosts(&browser.get(&link(&page, "Dropped").unwrap()).await.text)[0], "c");
     let unknown = browser.get(&format!("{WEBHOOKS}?sort=secret")).await.text;
     assert_eq!(hosts(&unknown), ["b", "a", "c"]);
-}
-
-/// The number in the cursor of the second page of 26 webhooks. That page must have the last one alone.
-async fn number_in_cursor(browser: &mut Browser, sort: &str) -> u64 {
-    let next = link(&browser.get(&format!("{WEBHOOKS}?sort={sort}")).await.text, "Next").unwrap();
-    assert_eq!(rows(&browser.get(&next).await.text).len(), 1, "{sort}");
-    let cursor = URL_SAFE_NO_PAD.decode(next.split_once("cursor=").unwrap().1).unwrap();
-    String::from_utf8(cursor).unwrap().split(' ').next().unwrap().parse().unwrap()
-}
-
-async fn cursors_of_webhooks_have_the_numbers_that_earlier_releases_read_and_write(kind: StoreKind) {
-    let service = Service::start(kind).await;
-    let mut endpoints = Vec::new();
-    for number in 0..26 {
-        endpoints.push(add_webhook(&service, &format!("https://r.example/{number}")).await);
-    }
-    let mut browser = Browser::of(&service, "acme", true).await;
-    for (sort, expected) in [("name", 0), ("-name", 0), ("delivered", u64::MAX), ("-delivered", 0), ("queued", 0)] {
-        assert_eq!(number_in_cursor(&mut browser, sort).await, expected, "{sort}");
-    }
-    for (number, endpoint) in endpoints.iter().enumerate() {
-        service.append(endpoint, &format!("e{number}")).await;
-        service.attempt(endpoint, Outcome::Delivered, AfterFailure::Drop).await;
-    }
-    for (sort, expected) in [("delivered", 1_001), ("-delivered", 1_001), ("status", 10)] {
-        assert_eq!(number_in_cursor(&mut browser, sort).await, expected, "{sort}");
-    }
 }
 
 async fn sorting_keeps_the_filter_and_filtering_keeps_the_order(kind: StoreKind) {

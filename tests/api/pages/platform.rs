@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use recadero::store::notice_status::{NoticeStatus, record};
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::Partition;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
+use recadero_core::store::notice_status::{NoticeStatus, record};
 use serde_json::json;
 
 use crate::console::{Browser, link, location};

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
-use recadero::webhook::sign::Secret;
 use recadero_core::attempts::attempt::{Outcome, SuccessRule};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::condition_counts::{ConditionCounts, EndpointCounts};
+use recadero_core::webhook::sign::Secret;
 use serde_json::json;
 
 use crate::ENDPOINTS;

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::api::operations::{Access, OPERATIONS, Operation};
-use recadero::webhook::client_certificate::CertificateProblem;
-use recadero::webhook::{Request, Sender};
+use recadero_api::access::operations::{Access, OPERATIONS, Operation};
 use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::reporting::audit::AuditAction;
 use recadero_core::settings::policy::Policy;
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::{Request, Sender};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;

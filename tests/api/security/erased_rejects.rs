@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use recadero_core::events::event::RejectReason;
-use recadero_core::message::{Message, Properties, Tag};
-use recadero_core::publisher::Publisher;
+use recadero_core::events::message::{Message, Properties, Tag};
+use recadero_core::messaging::publisher::Publisher;
 use recadero_core::store::erasure_times::CONTACT_KEPT_FOR;
 use serde_json::{Value, json};
 

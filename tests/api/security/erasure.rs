@@ -85,7 +85,7 @@ async fn an_erasure_continues_at_its_cursor(kind: StoreKind) {
     for event in ["1", "2", "3"] {
         append(&service, &service.endpoint().await, event).await;
     }
-    let first = service.api.erase_contact(&WorkspaceId::trusted("acme"), "marta m", None, 2).await.unwrap();
+    let first = service.layer().erase_contact(&WorkspaceId::trusted("acme"), "marta m", None, 2).await.unwrap();
     let cursor = first.next_cursor.expect("one endpoint is left");
     let second = service.delete(&format!("{PATH}?cursor={cursor}")).await;
     assert_eq!(

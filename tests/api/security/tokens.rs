@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::api::scopes::Scopes;
-use recadero::api::{CODE_TTL, INVALID_TOKENS_MAX, openapi};
+use recadero_api::access::scopes::Scopes;
+use recadero_api::document::openapi;
+use recadero_api::{CODE_TTL, INVALID_TOKENS_MAX};
 use recadero_core::events::event_types::EventTypes;
 use serde_json::{Value, json};
 
@@ -26,7 +27,11 @@ promises! {
 
 /// All operations of the OpenAPI document: method, path with these parameters, and description.
 pub fn operations(workspace: &str, endpoint: &str) -> Vec<(String, String, Value)> {
-    let document = serde_json::to_value(openapi::document(&EventTypes::new([]))).unwrap();
+    let document = serde_json::to_value(openapi::document(&openapi::Installation {
+        event_types: &EventTypes::new([]),
+        allow_http: false,
+    }))
+    .unwrap();
     let mut operations = Vec::new();
     for (path, item) in document["paths"].as_object().unwrap() {
         let path = path.replace("{workspace}", workspace).replace("{endpoint}", endpoint);
@@ -138,13 +143,13 @@ async fn console_codes_are_valid_once_and_for_10_minutes(kind: StoreKind) {
         code
     };
     let first = code(&service).await;
-    let grant = service.api.redeem_code(&first).await.unwrap().expect("the code is valid").grant;
+    let grant = service.layer().redeem_code(&first).await.unwrap().expect("the code is valid").grant;
     assert_eq!((grant.workspace.as_str(), grant.scopes), ("acme", Scopes::READ_ONLY));
-    assert_eq!(service.api.redeem_code(&first).await.unwrap(), None, "a code can be used once");
-    assert_eq!(service.api.redeem_code("guessed").await.unwrap(), None);
+    assert_eq!(service.layer().redeem_code(&first).await.unwrap(), None, "a code can be used once");
+    assert_eq!(service.layer().redeem_code("guessed").await.unwrap(), None);
     let expired = code(&service).await;
     service.pass(CODE_TTL);
-    assert_eq!(service.api.redeem_code(&expired).await.unwrap(), None, "the code has expired");
+    assert_eq!(service.layer().redeem_code(&expired).await.unwrap(), None, "the code has expired");
 }
 
 async fn revocations_take_effect_on_every_replica_within_a_second(kind: StoreKind) {
@@ -163,7 +168,7 @@ async fn revocations_take_effect_on_every_replica_within_a_second(kind: StoreKin
     assert_eq!(service.post(REVOKE, "").await.status, 204);
     assert!(service.send_as(token, "GET", ENDPOINTS, "").await.problem().starts_with("401 unauthorized "));
     assert_eq!(browser.get("/console/workspaces/acme").await.status, 303, "its sessions have ended");
-    assert_eq!(service.api.redeem_code(&code).await.unwrap(), None, "its codes are invalid");
+    assert_eq!(service.layer().redeem_code(&code).await.unwrap(), None, "its codes are invalid");
     service.pass(Duration::from_secs(1));
     assert_eq!(get_from_replica(token, ENDPOINTS).await, 401);
     assert_eq!(

@@ -360,7 +360,11 @@ async fn a_long_number_survives_export_and_apply_and_doubtful_conditions_are_war
     assert!(exported.contains("[123456789012345678901]"), "{exported}");
     assert_eq!(apply(&service, &exported, &[]).await, (0, "no changes\n".to_owned()));
     let in_yaml = file("{contact.ID: [123456789012345678901]}");
-    assert_eq!(apply(&service, &in_yaml, &[]).await, (0, "no changes\n".to_owned()));
+    let (status, output) = apply(&service, &in_yaml, &[]).await;
+    assert!(
+        status == 1 && output.contains("line 1 column 137: the file has a number with too many digits"),
+        "{output}"
+    );
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

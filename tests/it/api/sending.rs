@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lapin::types::AMQPValue;
-use recadero::webhook::sign::Secret;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 

@@ -60,14 +60,12 @@ async fn order_per_contact_is_kept_while_some_endpoints_hang_or_fail() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn order_is_kept_with_a_backlog_and_a_second_process() {
-    // Only without compression does an event take more than its size.
-    let load =
-        ["--events", "3000", "--waiting", "2000", "--processes", "2", "--workspaces", "5", "--store-format", "3"];
+    let load = ["--events", "3000", "--waiting", "2000", "--processes", "2", "--workspaces", "5"];
     let report = bench(&load).await;
     assert_eq!(report["order"]["right"], true);
     assert_eq!(report["deliveries"], 3_000, "the backlog is not delivered");
     let bytes = |what: &str| report["redis"][what].as_f64().unwrap_or_else(|| panic!("{what}: {report}"));
-    assert!(bytes("bytes_per_waiting_event") > 1_024.0, "{report}");
+    assert!(bytes("bytes_per_waiting_event") > 100.0, "{report}");
     assert!(bytes("bytes_per_endpoint") > 0.0 && bytes("bytes_per_id_seen") > 16.0, "{report}");
     assert!(report["first_tenth_per_second"].as_f64() > Some(0.0), "{report}");
 }
@@ -143,7 +141,6 @@ async fn a_load_that_cannot_be_measured_is_refused_with_the_reason() {
         ("bench --batch 0", "1 to 1000 events"),
         ("bench --batch 1001", "1 to 1000 events"),
         ("bench --batch 10,769KiB", "up to 768KiB"),
-        ("bench --batch --store-format 3", "--batch needs --store-format 4"),
         ("bench --receiver-delay 100", "such as 100ms"),
         ("bench --receiver-delay 5s", "shorter than --timeout"),
         ("bench --sparse --rate 0", "--sparse needs a --rate"),

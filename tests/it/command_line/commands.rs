@@ -530,27 +530,3 @@ async fn the_line_of_an_error_of_redis_is_found_in_the_printed_script() {
     assert_eq!(run(&["scripts", &hash[..8]], &[]).await, (0, text));
     assert_eq!(run(&["scripts", ""], &[]).await.0, 1, "all hashes begin like that");
 }
-
-#[test]
-fn programs_that_use_the_first_releases_paths_of_the_library_compile() {
-    use std::time::Duration;
-
-    use recadero::deliver::sign::{Forged, Received, Secret};
-
-    let _: fn() -> std::process::ExitCode = recadero::command::main;
-    let secret = Secret::parse("whsec_AAAA").unwrap();
-    let received = Received { id: "e1", timestamp: "1", body: b"{}" };
-    let is_replay = match secret.verify_standard(received, "", Duration::ZERO, Duration::ZERO).unwrap_err() {
-        Forged::NotNow => true,
-        Forged::OtherSecret | Forged::Timestamp | Forged::Mismatch => false,
-    };
-    assert!(is_replay);
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_log_filter_of_the_first_release_shows_the_lines_of_the_command() {
-    let service = Service::start(&[("RECADERO_LOG", "off,recadero::command=info")]).await;
-    crate::rig::until("the line", TIMEOUT, async || service.process.log().contains("recadero started")).await;
-    assert!(!service.process.log().contains("Redis connected"), "{}", service.process.log());
-}

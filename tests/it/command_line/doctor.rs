@@ -4,7 +4,7 @@ use std::net::UdpSocket;
 
 use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
-use recadero::store::redis::SCHEMA_VERSION;
+use recadero_core::store::format::FORMAT_NEWEST;
 use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -127,7 +127,7 @@ async fn each_invalid_option_is_named_and_the_other_checks_continue() {
 async fn what_is_wrong_with_redis_is_named() {
     let (primary, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     let replica = Redis::start(Options { replica_of: Some(primary.port()), ..Options::default() }).await;
-    let version = SCHEMA_VERSION.to_string();
+    let version = FORMAT_NEWEST.to_string();
     primary.cli(&["HSET", "recadero:meta", "schema", &version, "partitions", "2"]).await;
     primary.cli(&["CONFIG", "SET", "maxmemory-policy", "volatile-lru"]).await;
     let info: String = redis::from_redis_value(primary.cli(&["INFO", "memory"]).await).unwrap();

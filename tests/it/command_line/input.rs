@@ -74,27 +74,24 @@ async fn files_of_options_and_bodies_may_come_from_windows() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn variables_may_have_quotation_marks_spaces_and_any_letter_case() {
-    let quoted = format!("\"{ADMIN_TOKEN}\"");
+async fn variables_may_have_white_space_around_them_and_words_any_letter_case() {
     let service = Service::start(&[
-        ("RECADERO_ADMIN_TOKENS", &quoted),
-        ("RECADERO_RETRY_DELAYS", "20ms 20ms 20ms"),
-        ("RECADERO_SUCCESS", "'2XX'\u{200b}"),
+        ("RECADERO_ADMIN_TOKENS", &format!(" {ADMIN_TOKEN}\r")),
+        ("RECADERO_RETRY_DELAYS", "20ms, 20ms, 20ms\n"),
+        ("RECADERO_ROLES", "API, Router, Deliverer"),
     ])
     .await;
-    assert!(service.process.log().contains("is in quotation marks"));
-    assert_eq!(send(&service, "GET", "/v1/workspaces", &quoted, Vec::new()).await.0, 200);
     let endpoint = service.connect("acme", "http://127.0.0.1:1/").await;
     service.publisher.event("message.sent", "acme", "1", b"{}").await;
     service.until_endpoint(&endpoint, "the last attempt has failed", |it| it["last_attempt"]["attempt"] == 4).await;
 
-    let url = format!("'{}'", service.process.http());
+    let url = format!("{} ", service.process.http());
     let export = async |token: &str| {
         run(&["endpoints", "export"], &[("RECADERO_API_URL", &url), ("RECADERO_API_TOKEN", token)]).await
     };
     assert_eq!(export(&format!("{ADMIN_TOKEN}\r\n")).await.0, 0);
     let (status, printed) = export(&format!("'{ADMIN_TOKEN}'")).await;
-    assert!(status == 1 && printed.contains("in quotation marks") && !printed.contains(ADMIN_TOKEN), "{printed}");
+    assert!(status == 2 && printed.contains("in quotation marks") && !printed.contains(ADMIN_TOKEN), "{printed}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

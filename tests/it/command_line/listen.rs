@@ -2,8 +2,8 @@
 
 mod following;
 
-use recadero::clock::Clock;
-use recadero::webhook::sign::Secret;
+use recadero_core::process::clock::Clock;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use crate::rig::ports::Port;
@@ -23,9 +23,13 @@ struct Listener {
 
 impl Listener {
     async fn start(options: &[&str]) -> Self {
+        Self::with_variables(options, &[]).await
+    }
+
+    async fn with_variables(options: &[&str], variables: &[(&str, &str)]) -> Self {
         let port = Port::take();
         let addr = format!("127.0.0.1:{}", port.number());
-        let process = Process::start(&[&["listen", "--addr", &addr], options].concat(), &[]);
+        let process = Process::start(&[&["listen", "--addr", &addr], options].concat(), variables);
         until("the command listens", TIMEOUT, async || process.log().contains("listening on")).await;
         Self { process, port }
     }
@@ -187,4 +191,14 @@ async fn sigterm_ends_the_listener_cleanly() {
     let mut process = Process::start(&["listen", "--addr", "127.0.0.1:0"], &[]);
     until("it listens", TIMEOUT, async || process.log().contains("listening on")).await;
     assert_eq!(process.term(TIMEOUT).await, 0);
+}
+
+#[tokio::test]
+async fn no_color_turns_colours_off() {
+    for (no_color, has_colours) in [("", true), ("1", false)] {
+        // As on a terminal.
+        let listener = Listener::with_variables(&[], &[("CLICOLOR_FORCE", "1"), ("NO_COLOR", no_color)]).await;
+        listener.post(BODY, BODY).await;
+        assert_eq!(listener.until_printed("message.sent").await.contains('\x1b'), has_colours);
+    }
 }

@@ -1,15 +1,16 @@
 //! `RECADERO_PRESET=general`: a platform with its own event types and no plans needs no other option.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
 use bytes::Bytes;
 use recadero::config::{ServeOptions, Settings};
-use recadero::notify::mail::EmailWriter;
-use recadero::publisher::{OutgoingMessage, Publisher};
-use recadero::store::AdminStore;
-use recadero::store::records::{Config, Workspace};
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
 use recadero_core::reporting::notice::{Notice, NoticeKind};
+use recadero_core::store::AdminStore;
+use recadero_core::store::records::{Config, Workspace};
+use recadero_notify::mail::EmailWriter;
 use serde_json::{Value, json};
 
 use crate::fixtures::endpoint_config;
@@ -194,7 +195,7 @@ async fn doctor_counts_the_endpoints_that_a_later_preset_leaves_out_and_the_manu
     let warning = async || {
         let mut options = crate::operations::formats::store_options(&service.redis);
         options.policy = settings(&[]).policy;
-        let findings = recadero::store::redis::inspect(options, &recadero::clock::Clock::system()).await;
+        let findings = recadero_redis::inspect(options, &recadero_core::process::clock::Clock::system()).await;
         findings.into_iter().map(|finding| finding.text).find(|text| text.contains("without recovering"))
     };
     assert!(warning().await.unwrap().starts_with("1 of 2 endpoints hold"));

@@ -5,7 +5,7 @@ mod bodies;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use recadero::webhook::sign::Secret;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use crate::rig::receiver::{Receiver, Response};

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use recadero::webhook::challenge;
+use recadero_core::webhook::challenge;
 use serde_json::{Value, json};
 
 use self::server_fixture::{NameServer, Proxy, ProxyState};

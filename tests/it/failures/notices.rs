@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero::webhook::sign::Secret;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use crate::rig::receiver::{Receiver, Response};

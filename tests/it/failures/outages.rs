@@ -2,12 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::faults::installation::{Installation, OutcomeQueue, create_endpoint, set_plan};
+use crate::faults::installation::OutcomeQueue;
 use crate::rig::publish::Publisher;
-use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::PARTITIONS;
 use crate::rig::receiver::{Receiver, Response};
-use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
 use crate::service::{Service, TIMEOUT, metric};
 
@@ -68,42 +65,4 @@ async fn with_hold_one_bad_event_stops_the_endpoint_until_it_is_skipped() {
     service.call_endpoint(&endpoint, "POST", "/enable", json!({"backlog": "all"})).await;
     service.until_idle(&endpoint).await;
     assert_eq!(ids_from(&receiver, 0), ["1", "2", "2", "2", "2", "3"]);
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn in_format_3_nothing_is_held_and_the_log_and_the_api_say_so() {
-    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
-    let installation = Installation::new(&redis.url(), rabbit.url()).with(QUICK_RETRIES.0, QUICK_RETRIES.1);
-    let process = installation.with("RECADERO_ON_EXHAUSTED", "hold").serve().await;
-    assert!(process.log().contains("RECADERO_ON_EXHAUSTED has no effect"), "{}", process.log());
-    let receiver = Receiver::start(|_| Response::status(500)).await;
-    set_plan(&process, "w0").await;
-    create_endpoint(&process, "w0", &receiver.url(), 1).await;
-    publish(&Publisher::connect(rabbit.url()).await, "w0", 1).await;
-    let shown = async || process.api("GET", "/v1/workspaces/w0/endpoints", None).await.1["data"][0].clone();
-    until("the event is dropped", TIMEOUT, async || shown().await["dropped"]["events"] == 1).await;
-    let shown = shown().await;
-    assert_eq!((&shown["status"], &shown["on_exhausted"]), (&json!("enabled"), &json!("drop")));
-    let path = format!("/v1/workspaces/w0/endpoints/{}", shown["id"].as_str().unwrap());
-    let (status, problem) = process.api("PATCH", &path, Some(&json!({"on_exhausted": "hold"}))).await;
-    assert!(status == 409 && problem["detail"].as_str().unwrap().contains("recadero migrate"), "{problem}");
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn in_format_3_a_test_event_is_sent_and_marked_but_not_logged() {
-    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
-    let receiver = Receiver::start(|_| Response::ok()).await;
-    set_plan(&process, "w0").await;
-    create_endpoint(&process, "w0", &receiver.url(), 1).await;
-    let listed = process.api("GET", "/v1/workspaces/w0/endpoints", None).await.1;
-    let path = format!("/v1/workspaces/w0/endpoints/{}", listed["data"][0]["id"].as_str().unwrap());
-    let (_, row) = process.api("POST", &format!("{path}/test"), Some(&json!({"event_type": "message.sent"}))).await;
-    assert_eq!((&row["outcome"], &row["test"]), (&json!("delivered"), &json!(true)));
-    assert_eq!(receiver.requests()[0].header("x-webhook-test"), Some("true"));
-    assert_eq!(process.api("GET", &format!("{path}/attempts"), None).await.1["data"], json!([]));
 }

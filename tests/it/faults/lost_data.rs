@@ -166,7 +166,7 @@ async fn an_empty_redis_costs_no_event_and_everything_continues_when_its_disk_is
     let (_, page) = site.page("/console/trouble", &site.sign_in(ADMIN_TOKEN).await).await;
     assert!(page.contains("Redis has lost its data"), "{page}");
     let options = crate::operations::formats::store_options(&site.redis);
-    let findings = recadero::store::redis::inspect(options, &recadero::clock::Clock::system()).await;
+    let findings = recadero_redis::inspect(options, &recadero_core::process::clock::Clock::system()).await;
     assert!(
         findings.iter().any(|it| it.text.starts_with(&format!("{0} of {0} partitions have lost", *PARTITIONS))),
         "{findings:?}"

@@ -4,7 +4,6 @@
 //! test with two actual releases.
 
 mod archive;
-mod found_pace;
 mod moves;
 mod replays;
 
@@ -12,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use recadero::store::format::FORMAT_NEWEST;
+use recadero_core::store::format::FORMAT_NEWEST;
 use serde_json::{Value, json};
 
 use super::installation::{Installation, create_endpoints, delivered, until_idle};
@@ -122,7 +121,7 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
     }
     create_endpoints(&processes[0], &receiver, &LANES).await;
     let old_format = stored_format(&redis).await;
-    let troubled = TroubledEndpoint::create(&processes[0], old_format >= 4).await;
+    let troubled = TroubledEndpoint::create(&processes[0]).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(200), ..TrafficPlan::endless(LANES.len()) });
 
     // The upgrade, the rollback and the upgrade again. A process is started before the oldest one is stopped.
@@ -164,7 +163,7 @@ struct TroubledEndpoint {
 impl TroubledEndpoint {
     const TENANT: usize = LANES.len() - 1;
 
-    async fn create(process: &Process, has_batches: bool) -> Self {
+    async fn create(process: &Process) -> Self {
         let accepted = Arc::<Mutex<Vec<_>>>::default();
         let log = accepted.clone();
         let started = Instant::now();
@@ -182,10 +181,7 @@ impl TroubledEndpoint {
             Response::ok()
         })
         .await;
-        let mut body = json!({"url": receiver.url(), "events": ["*"], "lanes": 16});
-        if has_batches {
-            body["batch"] = json!({});
-        }
+        let body = json!({"url": receiver.url(), "events": ["*"], "lanes": 16, "batch": {}});
         let path = format!("/v1/workspaces/w{}/endpoints", Self::TENANT);
         let (status, response) = process.api("POST", &path, Some(&body)).await;
         assert_eq!(status, 201, "{response}");

@@ -1,15 +1,16 @@
 //! How a large replay shares its receiver with live events, on virtual time.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 use std::time::Duration;
 
 use object_store::memory::InMemory;
-use recadero::store::replays::{Replay, ReplayFilter, ReplayState};
-use recadero::store::{AdminStore, QueryStore, ReplayStore};
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::Config;
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::{AdminStore, QueryStore, ReplayStore};
 
 use super::archive::on_virtual_time::{start, with_archive};
 use crate::in_process_service::{InProcessService, Reply, advance, event_ids};
@@ -54,7 +55,7 @@ impl Customer {
             service.publish(&workspace, &format!("old-{number}"), number).await;
         }
         advance(SECOND).await;
-        service.store.enable(&workspace, &endpoint, true).await.unwrap();
+        service.store.enable_fully(&workspace, &endpoint, true).await.unwrap();
         advance(10 * SECOND).await;
         Self { service, workspace, endpoint, source, events }
     }

@@ -1,12 +1,13 @@
 //! Replays, on virtual time.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
-use recadero::store::replays::{Replay, ReplayFilter, ReplayState};
-use recadero::store::seek::Seek;
-use recadero::store::{QueryStore, ReplayStore};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{QueryStore, ReplayStore};
 
 use crate::in_process_service::{InProcessService, Reply, advance, event_ids};
 

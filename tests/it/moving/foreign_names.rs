@@ -4,12 +4,9 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use crate::faults::installation::Installation;
-use crate::rig::publish::{EXCHANGE, Publisher, headers};
-use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{ADMIN_TOKEN, PARTITIONS, Process, run};
+use crate::rig::publish::{EXCHANGE, headers};
+use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
 use crate::rig::receiver::Receiver;
-use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
 use crate::service::{Service, TIMEOUT, metric};
 
@@ -156,23 +153,4 @@ async fn workspace_ids_with_punctuation_and_event_ids_with_dots_work_from_the_fi
     }
     listed.sort_by_key(ToString::to_string);
     assert_eq!(listed, WORKSPACES);
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn wildcards_and_such_ids_need_format_4() {
-    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_ENTITLED_PLANS", "*").serve().await;
-    for (path, body, expected) in [
-        ("acme/endpoints", json!({"url": "http://127.0.0.1:9/", "events": ["message.*"]}), 409),
-        ("acme/events", json!({"event_type": "message.sent", "event_id": "a.b"}), 422),
-        ("org:1/events", json!({"event_type": "message.sent"}), 422),
-    ] {
-        let (status, problem) = process.api("POST", &format!("/v1/workspaces/{path}"), Some(&body)).await;
-        assert!(status == expected && problem.to_string().contains("recadero migrate"), "{status} {problem}");
-    }
-    crate::faults::installation::set_plan(&process, "acme").await;
-    Publisher::connect(rabbit.url()).await.event("message.sent", "acme", "a.b", b"{}").await;
-    until_metric(&process, "events_rejected_total{reason=\"invalid_event_id\"}", 1.0).await;
 }

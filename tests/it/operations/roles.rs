@@ -1,6 +1,6 @@
 //! What processes tell each other about their roles.
 
-use recadero::observe::finding::Severity;
+use recadero_core::observe::finding::Severity;
 
 use crate::faults::installation::metric;
 use crate::operations::formats::store_options;
@@ -42,7 +42,7 @@ async fn a_role_that_nobody_performs_shows_in_the_metrics_in_doctor_and_in_the_c
     until_counted(&deliverer, "api", [1.0, 0.0, 0.0]).await;
 
     let findings =
-        recadero::store::redis::inspect(store_options(&service.redis), &recadero::clock::Clock::system()).await;
+        recadero_redis::inspect(store_options(&service.redis), &recadero_core::process::clock::Clock::system()).await;
     let of_roles: Vec<_> = findings.iter().filter(|it| it.subject == "roles").map(|it| it.severity).collect();
     assert_eq!(of_roles, [Severity::Problem, Severity::Ok, Severity::Ok, Severity::Warning], "{findings:?}");
     let page = page_for_operators(api).await;

@@ -5,17 +5,18 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::store::lease::{Lease, Pool, ReadAhead, Token};
-use recadero::store::queued_event::QueuedEvent;
-use recadero::store::records::Config;
-use recadero::webhook::access_tokens::AccessTokens;
-use recadero::webhook::client_certificate::CertificateProblem;
-use recadero::webhook::sign::Secret;
-use recadero::webhook::{PreparedEndpoints, Request, Sender};
 use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Postponed};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::credentials::receiver_auth::{OAuth2Client, ReceiverAuth};
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EventId, EventType, LaneId};
+use recadero_core::store::lease::{Lease, Pool, ReadAhead, Token};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::Config;
+use recadero_core::webhook::access_tokens::AccessTokens;
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::sign::Secret;
+use recadero_core::webhook::{PreparedEndpoints, Request, Sender};
 use serde_json::{Value, json};
 
 use crate::fixtures;
@@ -120,7 +121,7 @@ fn lease(endpoint: &str, config: Config) -> Lease {
 async fn endpoints_in_use_keep_their_tokens_and_tls_clients_among_any_number_of_others() {
     const OTHERS: usize = 21_000;
     let sender = Arc::new(CountingSender::default());
-    let endpoints = PreparedEndpoints::new(sender.clone());
+    let endpoints = PreparedEndpoints::new(sender.clone(), Arc::default(), Arc::new(EventTypes::new([])));
     let client = OAuth2Client {
         token_url: "https://auth.test".to_owned(),
         client_id: "c".to_owned(),
@@ -135,7 +136,7 @@ async fn endpoints_in_use_keep_their_tokens_and_tls_clients_among_any_number_of_
     let other = |number: usize| lease(&format!("ep_z{number}"), with_certificate.clone());
     for number in 0..OTHERS {
         for lease in [&other(number)].into_iter().chain(busy.iter().filter(|_| number % 100 == 0)) {
-            endpoints.send(lease, Duration::ZERO, Duration::MAX).await.unwrap();
+            endpoints.send(lease, None, Duration::ZERO, Duration::MAX).await.unwrap();
         }
     }
     assert_eq!((sender.tokens.lock().unwrap().len(), sender.tls_clients.load(Ordering::SeqCst)), (2, OTHERS + 2));

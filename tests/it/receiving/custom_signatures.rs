@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use recadero::webhook::challenge;
+use recadero_core::webhook::challenge;
 use serde_json::{Map, Value, json};
 
 use crate::rig::ports::Port;

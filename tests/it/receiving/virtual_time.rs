@@ -1,10 +1,11 @@
 //! The rules of delivery on virtual time: order, retries, the error quota and isolation.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
-use recadero::store::seek::Seek;
-use recadero::store::{AdminStore, QueryStore};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::QueryStore;
+use recadero_core::store::seek::Seek;
 
 use crate::in_process_service::{InProcessService, Reply, advance, event_ids, statuses};
 
@@ -149,7 +150,7 @@ async fn enabling_delivers_the_backlog_in_order_and_resets_the_count() {
         "the failures of the endpoint have left the window"
     );
 
-    assert_eq!(service.store.enable(&workspace, &endpoint, false).await.unwrap(), Some(0));
+    assert_eq!(service.store.enable_fully(&workspace, &endpoint, false).await.unwrap(), Some(0));
     advance(Duration::from_secs(10)).await;
     let requests = service.requests("a");
     assert_eq!(requests[3].attempt, 1, "the interrupted event starts a new retry cycle");

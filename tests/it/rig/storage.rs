@@ -15,7 +15,7 @@ use object_store::{
     CopyOptions, Error, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt,
     PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
-use recadero::archive::Storage;
+use recadero_archive::Storage;
 
 #[async_trait]
 pub trait Gate: Send + Sync + 'static {

@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use base64::prelude::*;
-use recadero::clock::{Clock, TimeSource, millis};
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::Store;
-use recadero::store::memory::MemoryStore;
-use recadero::store::redis::{Access, Durability, Encryption, EncryptionKey, Options, RedisStore};
 use recadero_core::ids::Partition;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::{Clock, TimeSource, millis};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::Store;
+use recadero_memory::store::MemoryStore;
+use recadero_redis::{Access, Durability, Encryption, EncryptionKey, Options, RedisStore};
 use sha2::{Digest, Sha256};
 
 use crate::rig::redis::Redis;

@@ -1,31 +1,34 @@
 //! The Redis store reports each operation that the metric has a label for.
 
+use recadero_core::store::records::UrlPart;
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
-use recadero::clock::Clock;
-use recadero::observe::operation::StoreOperation;
-use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
-use recadero::store::append::ReservedPermits;
-use recadero::store::ephemeral::EphemeralKey;
-use recadero::store::hand_over::HandoverRequest;
-use recadero::store::lease::{Commit, Pool};
-use recadero::store::notice_addresses::AddressChange;
-use recadero::store::outbox::NoticeResult;
-use recadero::store::records::{ResendFrom, Unblock};
-use recadero::store::redis::{Durability, Options, RedisStore};
-use recadero::store::restore::restore;
-use recadero::store::search::Search;
-use recadero::store::seek::Seek;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::ContactHash;
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::parsing::search_text::SearchText;
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::audit::{ActorKind, AuditAction, AuditEntry};
 use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::ReservedPermits;
+use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::hand_over::HandoverRequest;
+use recadero_core::store::lease::{Commit, Pool};
+use recadero_core::store::notice_addresses::AddressChange;
+use recadero_core::store::outbox::NoticeResult;
+use recadero_core::store::records::{ResendFrom, Unblock};
+use recadero_core::store::restore::restore;
+use recadero_core::store::search::Search;
+use recadero_core::store::seek::Seek;
+use recadero_redis::{Durability, Options, RedisStore};
 
 use super::backends::{ManualClock, redis_options};
 use super::contract::replays::new_replay;
@@ -61,13 +64,13 @@ async fn every_store_operation_is_reported() {
     fixture.publish(&["1", "2", "3", "4", "5"]).await;
     let appender = store.open_appender().await.expect("appender");
     let event = [fixture.event("w", "6", None).await];
-    appender.append(&event, ReservedPermits::NONE).await.expect("append");
+    appender.append_plainly(&event, ReservedPermits::NONE).await.expect("append");
     appender.persist().await.expect("persist");
     fixture.due(Pool::Healthy).await;
     let lease = fixture.lease(&lane("ep_a")).await;
     store.renew(&lease, MINUTE).await.expect("renew");
     store.lease_followers(&lease, BatchLimits::default()).await.expect("lease_followers");
-    store.give_back(&lease.lane, lease.token).await.expect("give_back");
+    store.give_back_one(&lease.lane, lease.token).await.expect("give_back");
     let lease = fixture.lease(&lane("ep_a")).await;
     let dropped = lease.event.id.clone();
     fixture.commit(&Commit { next: AfterFailure::Drop, ..fixture.commit_of(&lease, failed()) }).await;
@@ -78,7 +81,7 @@ async fn every_store_operation_is_reported() {
     store.workspace(&workspace).await.expect("workspace");
     store.workspaces(Seek::First, None, 10).await.expect("workspaces");
     store.overview(10).await.expect("overview");
-    store.find_endpoints("ep_a", 10).await.expect("find_endpoints");
+    store.find_endpoints("ep_a", UrlPart::Whole, 10).await.expect("find_endpoints");
     store.search(&Search::new(SearchText::new("w").expect("not blank"), 10)).await.expect("search");
     store.count_conditions(&[]).await.expect("count_conditions");
     store.condition_hours(&workspace, &endpoint).await.expect("condition_hours");

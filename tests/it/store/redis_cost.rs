@@ -4,19 +4,22 @@
 //! cargo test --features testing --test it -- --ignored --nocapture what_an_event_costs_redis
 //! ```
 
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::append::{Append, Appender, Part, ReservedPermits};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
-use recadero::store::redis::RedisStore;
-use recadero::store::{AdminStore, AppendStore, LeaseStore, QueryStore};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::{EventType, LaneId, Partition};
+use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::routing::route;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::{Append, Appender, Part, ReservedPermits};
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
+use recadero_core::store::{AdminStore, AppendStore, LeaseStore, QueryStore};
+use recadero_redis::RedisStore;
 
 use super::backends::{PARTITIONS, redis_options};
 use super::store_fixture::{contact, ep, ev, partition_of, ws};
@@ -98,12 +101,12 @@ async fn cost_of_idle_lanes(
         let before = usage(server).await.0;
         let token = Token(round as u64);
         let permits = if leases { lanes.len() } else { 0 };
-        let appended = intake.append(&events, ReservedPermits { token, count: permits }).await.expect("append");
+        let appended = intake.append_plainly(&events, ReservedPermits { token, count: permits }).await.expect("append");
         assert_eq!((appended.pre_leases.len(), appended.ready.len()), (permits, lanes.len() - permits));
         let append = usage(server).await.0;
         let requests: Vec<_> =
             appended.ready.into_iter().map(|lane| ClaimRequest::new(lane, token, Some(config.clone()))).collect();
-        let claims = store.claim(&requests).await.expect("claim");
+        let claims = store.claim_uncached(&requests).await.expect("claim");
         let claimed = usage(server).await.0;
         let claimed_commits = claims.iter().map(|claim| match claim {
             Claim::Leased(lease) => delivery(lease),
@@ -136,7 +139,9 @@ async fn cost_of_idle_lanes(
 #[ignore = "a measurement, not a test"]
 async fn what_an_event_costs_redis() {
     let server = Redis::start_with(&[]).await;
-    let store = RedisStore::open(redis_options(&server, Policy::default()), Telemetry::default()).await.expect("opens");
+    let store = RedisStore::open(redis_options(&server, Policy::default()), Renewal::default(), Telemetry::default())
+        .await
+        .expect("opens");
     store.put_workspace(&ws("w"), &workspace_on("advanced")).await.expect("put");
     for endpoint in 0..ENDPOINTS {
         store.put_endpoint(&ws("w"), &ep(&format!("ep_{endpoint:016}")), &endpoint_config(1, 1)).await.expect("put");
@@ -151,7 +156,7 @@ async fn what_an_event_costs_redis() {
     let before = usage(&server).await;
     let events: Vec<Append> = (0..EVENTS).map(|number| event(number, routing.version, &lanes)).collect();
     for group in events.chunks(GROUP_APPENDED) {
-        let appended = intake.append(group, ReservedPermits::NONE).await.expect("append");
+        let appended = intake.append_plainly(group, ReservedPermits::NONE).await.expect("append");
         assert_eq!(appended.outcomes.len(), group.len());
     }
     let appended = usage(&server).await;
@@ -162,7 +167,7 @@ async fn what_an_event_costs_redis() {
     let mut leases = Vec::new();
     for (number, lane) in lanes.iter().enumerate() {
         let request = ClaimRequest::new(lane.clone(), Token(number as u64 + 1), None);
-        match store.claim(&[request]).await.expect("claim").pop() {
+        match store.claim_uncached(&[request]).await.expect("claim").pop() {
             Some(Claim::Leased(lease)) => leases.push(*lease),
             other => panic!("expected a lease: {other:?}"),
         }

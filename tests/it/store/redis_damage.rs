@@ -1,13 +1,13 @@
 //! Damaged data in Redis is skipped, and everything else is still maintained and found.
 
-use recadero::store::search::Search;
-use recadero::store::seek::Seek;
 use recadero_core::ids::Partition;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::journal::{ArchiveLink, LinkState};
 use recadero_core::store::records::UrlPart;
+use recadero_core::store::search::Search;
+use recadero_core::store::seek::Seek;
 
 use super::backends::{PARTITIONS, open_redis};
 use super::redis_data::key;
@@ -107,7 +107,7 @@ async fn searches_and_reports_skip_damage_and_say_that_they_are_incomplete() {
     assert_eq!((&found.endpoints[..], found.is_incomplete), (&intact[..], true));
 
     server.cli(&["SET", &key("configs:w"), "text"]).await;
-    let found = store.find_readable_endpoints(&url, UrlPart::Whole, 9).await.unwrap();
+    let found = store.find_endpoints(&url, UrlPart::Whole, 9).await.unwrap();
     assert_eq!((&found.found[..], found.is_incomplete), (&intact[2..], true));
 
     let other = (partition_of("w").0 + 1) % 4;
@@ -116,10 +116,9 @@ async fn searches_and_reports_skip_damage_and_say_that_they_are_incomplete() {
     }
     let overview = store.overview(9).await.unwrap();
     assert_eq!((overview.backlog_events, overview.is_incomplete), (8, true));
-    let found = store.readable_workspaces(Seek::First, None, 9).await.unwrap();
+    let found = store.workspaces(Seek::First, None, 9).await.unwrap();
     assert_eq!((found.found, found.is_incomplete), (vec![ws("w"), ws(&neighbour())], true));
-    assert!(store.workspaces(Seek::First, None, 9).await.is_err(), "this list is never incomplete");
-    let found = store.find_readable_event(&ev("1")).await.unwrap();
+    let found = store.find_event(&ev("1")).await.unwrap();
     assert_eq!((found.found.len(), found.is_incomplete), (2, true));
     assert_eq!(store.memory_reports().await.unwrap()[0].partitions.len(), 3);
 }

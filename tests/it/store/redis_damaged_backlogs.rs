@@ -1,13 +1,14 @@
 //! While a key of an endpoint has the wrong type, its limits still bound its backlog, and no event is lost uncounted.
 
-use recadero::notify::mail::EmailWriter;
-use recadero::notify::smtp::{EmailChannel, Sender, SmtpRelay};
-use recadero::notify::{NotificationChannel, SendFailure};
-use recadero::store::restore::restore;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::policy::{Limits, Policy};
 use recadero_core::store::StoreError;
 use recadero_core::store::records::Unblock;
+use recadero_core::store::restore::restore;
+use recadero_core::store::short_forms::ShortForms;
+use recadero_notify::mail::EmailWriter;
+use recadero_notify::smtp::{EmailChannel, Sender, SmtpRelay};
+use recadero_notify::{NotificationChannel, SendFailure};
 
 use super::backends::open_redis;
 use super::redis_data::key;
@@ -147,7 +148,7 @@ async fn a_discard_and_a_skip_wait_for_the_repair_of_the_dropped_list() {
         publish_each(&fixture, &["1", "2"]).await;
         fixture.fail(&fixture.lease(&lane("ep_a")).await).await;
         fixture.disable("ep_a").await;
-        let discard = async || fixture.store.enable(&ws("w"), &ep("ep_a"), true).await;
+        let discard = async || fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await;
         damage(&fixture, &name).await;
         let skipped = fixture.store.unblock(&lane("ep_a"), &ev("1"), Unblock::Skip).await;
         assert!(matches!(skipped, Err(StoreError::Refused(_))), "{name}");
@@ -167,7 +168,7 @@ async fn a_discard_of_more_than_the_dropped_list_holds_waits_for_its_repair_too(
         let fixture = store_with(Limits { dropped_events: 2, log_events: 2, ..Limits::default() }).await;
         fixture.publish(&ids.iter().map(String::as_str).collect::<Vec<_>>()).await;
         fixture.disable("ep_a").await;
-        let discard = async || fixture.store.enable(&ws("w"), &ep("ep_a"), true).await;
+        let discard = async || fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await;
         damage(&fixture, &name).await;
         assert!(matches!(discard().await, Err(StoreError::Refused(_))), "{name}");
         assert_eq!(fixture.partition_stats().await.backlog_events, 300, "{name}");

@@ -31,25 +31,6 @@ async fn evict(fixture: &StoreFixture, bytes: u64) -> Evicted {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_recounted_lane_that_becomes_empty_keeps_no_estimated_bytes() {
-    for is_evicted in [false, true] {
-        let fixture = lender(Limits { backlog_bytes: 2 * BYTES, ..Limits::default() }).await;
-        publish_each(&fixture, &[&format!("101{}", "x".repeat(90)), "102", "103"]).await;
-        assert_eq!(borrowed_bytes(&fixture).await, BYTES + 90);
-        fixture.server().cli(&["LPOP", &key("queue:w/ep_a.1.0"), "2"]).await;
-        assert_eq!(borrowed_bytes(&fixture).await, 60);
-        if is_evicted {
-            assert_eq!(evict(&fixture, u64::MAX).await.dropped, 2);
-        } else {
-            assert_eq!(fixture.deliver_all().await.len(), 2);
-        }
-        publish_each(&fixture, &["104", "105"]).await;
-        assert_eq!(borrowers(&fixture).await, [], "evicted: {is_evicted}");
-    }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
 async fn a_damaged_list_of_borrowers_leaves_the_larger_limits_in_force() {
     let fixture = lender(Limits { backlog_events: 1, ..Limits::default() }).await;
     damage(&fixture, "borrowers").await;

@@ -1,21 +1,23 @@
 //! The data of the Redis store: which keys remain, and how interrupted operations and damaged data are repaired.
 
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::short_forms::ShortForms;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero::clock::Clock;
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::AdminStore;
-use recadero::store::append::{AppendOutcome, ReservedPermits};
-use recadero::store::lease::{Claim, NextStep, Pool};
-use recadero::store::records::{PutResult, ResendFrom};
-use recadero::store::redis::RedisStore;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::Partition;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::AdminStore;
+use recadero_core::store::append::{AppendOutcome, ReservedPermits};
+use recadero_core::store::lease::{Claim, NextStep, Pool};
+use recadero_core::store::records::{PutResult, ResendFrom};
+use recadero_redis::RedisStore;
 
 use super::backends::{PARTITIONS, open_redis, redis_options};
 use super::store_fixture::{
@@ -51,7 +53,7 @@ async fn deleting_a_workspace_deletes_its_keys() {
     fixture.store.resend(&ws("w"), &ep("ep_b"), ResendFrom::Kept, &[ev("a")]).await.expect("resend");
     fixture.disable("ep_b").await;
     fixture.advance(HOUR);
-    assert_eq!(fixture.store.enable(&ws("w"), &ep("ep_b"), true).await.expect("enable"), Some(4));
+    assert_eq!(fixture.store.enable_fully(&ws("w"), &ep("ep_b"), true).await.expect("enable"), Some(4));
     assert_eq!(fixture.change_lanes("ep_a", 3).await, PutResult::Done);
     fixture.publish(&["g"]).await;
     assert!(keys(fixture.server()).await.contains("bodies"), "endpoints share the bodies of events");
@@ -146,38 +148,6 @@ async fn a_process_that_does_not_lend_respects_a_loan_until_it_ends() {
     assert_eq!(lender.store.borrowers(&[partition_of("w")]).await.unwrap(), []);
     other.publish(&["5", "6", "7"]).await;
     assert_eq!(lender.deliver_all().await, ["6", "7"]);
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn before_format_5_ids_are_also_in_the_sets_that_the_previous_release_uses() {
-    let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
-    let server = fixture.server();
-    let named = async |start: &str| Vec::from_iter(keys(server).await.into_iter().filter(|key| key.starts_with(start)));
-    let in_format = async |format| {
-        server.cli(&["HSET", "t:meta", "schema", format]).await;
-        with_dedupe_window(&fixture, HOUR).await
-    };
-    in_format("4").await.publish(&["1"]).await;
-    let [set, hash] = [named("seen_").await, named("ids_").await]
-        .map(|names| format!("t:{{p{:04}}}:{}", partition_of("w").0, names[0]));
-    assert_eq!(server.cli(&["SCARD", &set]).await, redis::Value::Int(1));
-    assert!(
-        matches!(server.cli(&["TTL", &hash]).await, redis::Value::Int(3590..=4500)),
-        "that release does not clear it"
-    );
-
-    // Now it is an id as that release stores it, whose content is unknown.
-    server.cli(&["DEL", &hash]).await;
-    let migrated = in_format("5").await;
-    let mut events = migrated.events(&["1", "2"]).await;
-    events[0].body = "{}".into();
-    let appended = migrated.append(&events).await;
-    assert_eq!(
-        (appended.outcomes, appended.conflicts),
-        (vec![AppendOutcome::Duplicate, AppendOutcome::Stored], vec![])
-    );
-    assert_eq!(server.cli(&["SCARD", &set]).await, redis::Value::Int(1));
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -474,7 +444,7 @@ async fn several_processes_can_create_endpoints_in_one_workspace_at_once() {
     let mut processes = Vec::new();
     for _ in 0..PROCESSES {
         let options = redis_options(fixture.server(), Policy::default());
-        processes.push(RedisStore::open(options, Telemetry::default()).await.expect("opens"));
+        processes.push(RedisStore::open(options, Renewal::default(), Telemetry::default()).await.expect("opens"));
     }
     let create = |number: usize| {
         let store = processes[number % PROCESSES].clone();

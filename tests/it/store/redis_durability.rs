@@ -1,13 +1,15 @@
 //! `RECADERO_DURABILITY`: which replies the Redis store waits for, and which servers it refuses.
 
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::short_forms::ShortAppend;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::append::{Appender, DiskSync, ReservedPermits};
-use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
-use recadero::store::{AppendStore, StoreError};
+use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::{Appender, DiskSync, ReservedPermits};
+use recadero_core::store::{AppendStore, StoreError};
+use recadero_redis::{Access, Durability, Encryption, Options, RedisStore};
 
 use super::backends::PARTITIONS;
 use super::redis_open::{expect_refused, open};
@@ -32,7 +34,7 @@ async fn durability_disk_requires_a_server_that_syncs() {
 
 /// Appends an event, and returns its sync.
 async fn append_for_sync(appender: &dyn Appender, id: &str) -> DiskSync {
-    appender.append(&[unmatched_event(&ws("w"), id)], ReservedPermits::NONE).await.expect("append");
+    appender.append_plainly(&[unmatched_event(&ws("w"), id)], ReservedPermits::NONE).await.expect("append");
     appender.persist().await.expect("persist").expect("the event waits for the disk")
 }
 
@@ -107,7 +109,7 @@ async fn a_confirmation_by_waitaof_ends_when_primary_and_replica_have_no_append_
 
     primary.cli(&["CONFIG", "SET", "appendonly", "no"]).await;
     let appender = store.open_appender().await.expect("appender");
-    appender.append(&[unmatched_event(&ws("w"), "a")], ReservedPermits::NONE).await.expect("append");
+    appender.append_plainly(&[unmatched_event(&ws("w"), "a")], ReservedPermits::NONE).await.expect("append");
     appender.persist().await.expect("the event is on the replica");
 }
 
@@ -121,7 +123,7 @@ async fn durability_replica_waits_for_the_disk_of_the_replica() {
     let store = open(&primary, |options| options.durability = Durability::Replica).await.expect("opens");
     let persisted = async || {
         let appender = store.open_appender().await.expect("appender");
-        appender.append(&[unmatched_event(&ws("w"), "a")], ReservedPermits::NONE).await.expect("append");
+        appender.append_plainly(&[unmatched_event(&ws("w"), "a")], ReservedPermits::NONE).await.expect("append");
         appender.persist().await.map(drop)
     };
     for attempt in 0.. {
@@ -159,7 +161,7 @@ async fn a_server_with_several_partitions_is_waited_for_once() {
         let appender = store.open_appender().await.expect("appender");
         let workspaces = one_workspace_per_partition();
         let events: Vec<_> = workspaces.iter().map(|workspace| unmatched_event(workspace, "a")).collect();
-        appender.append(&events, ReservedPermits::NONE).await.expect("append");
+        appender.append_plainly(&events, ReservedPermits::NONE).await.expect("append");
         if appender.persist().await.is_err() {
             continue; // The replica is not connected yet.
         }
@@ -179,10 +181,10 @@ async fn durability_replica_fails_without_a_replica() {
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     let event = [fixture.event("w", "a", None).await];
     let appender = fixture.store.open_appender().await.expect("appender");
-    appender.append(&event, ReservedPermits::NONE).await.expect("append");
+    appender.append_plainly(&event, ReservedPermits::NONE).await.expect("append");
     assert!(matches!(appender.persist().await, Err(StoreError::NotDurable(_))), "the server has no replica");
     assert!(
-        matches!(appender.append(&event, ReservedPermits::NONE).await, Err(StoreError::Unavailable(_))),
+        matches!(appender.append_plainly(&event, ReservedPermits::NONE).await, Err(StoreError::Unavailable(_))),
         "the connection is no longer used"
     );
 }
@@ -197,7 +199,7 @@ async fn durability_replica_requires_one_replica() {
     let event = [fixture.event("w", "a", None).await];
     for _ in 0..5 {
         let appender = fixture.store.open_appender().await.expect("appender");
-        appender.append(&event, ReservedPermits::NONE).await.expect("append");
+        appender.append_plainly(&event, ReservedPermits::NONE).await.expect("append");
         if appender.persist().await.is_ok() {
             return;
         }
@@ -212,13 +214,13 @@ async fn on_a_cluster_events_lost_in_a_failover_are_not_reported_as_durable() {
     let (url, prefix, durability) = (cluster.urls(), "t".to_owned(), Durability::Replica);
     let (policy, encryption, access) = (Policy::default(), Encryption::default(), Access::default());
     let options = Options { url, prefix, partitions: PARTITIONS, durability, policy, encryption, access };
-    let store = RedisStore::open(options, Telemetry::default()).await.expect("opens");
+    let store = RedisStore::open(options, Renewal::default(), Telemetry::default()).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     let number =
         RedisCluster::initial_primary(cluster.slot(&format!("t:{{p{:04}}}:partition", partition_of("w").0)).await);
     let (primary, replica) = (&cluster.primaries[number], &cluster.replicas[number]);
     let appender = fixture.store.open_appender().await.expect("appender");
-    appender.append(&[fixture.event("w", "a", None).await], ReservedPermits::NONE).await.expect("append");
+    appender.append_plainly(&[fixture.event("w", "a", None).await], ReservedPermits::NONE).await.expect("append");
     appender.persist().await.expect("the event is on the replica");
 
     // The replica is disconnected, so it does not get the next event. Then it takes over.
@@ -230,7 +232,7 @@ async fn on_a_cluster_events_lost_in_a_failover_are_not_reported_as_durable() {
         has_replication_state(replica, "master_link_status:down").await
     })
     .await;
-    appender.append(&[fixture.event("w", "b", None).await], ReservedPermits::NONE).await.expect("append");
+    appender.append_plainly(&[fixture.event("w", "b", None).await], ReservedPermits::NONE).await.expect("append");
     replica.cli(&["CLUSTER", "FAILOVER", "TAKEOVER"]).await;
     until("the old primary has become a replica", STARTUP_TIMEOUT, async || {
         has_replication_state(primary, "master_link_status:up").await
@@ -263,7 +265,7 @@ async fn no_confirmation_by_waitaof_begins_when_only_the_primary_gets_an_append_
     until("the replica is in sync", STARTUP_TIMEOUT, is_in_sync).await;
     for id in ["a", "b"] {
         let appender = store.open_appender().await.expect("appender");
-        appender.append(&[unmatched_event(&ws("w"), id)], ReservedPermits::NONE).await.expect("append");
+        appender.append_plainly(&[unmatched_event(&ws("w"), id)], ReservedPermits::NONE).await.expect("append");
         appender.persist().await.expect("the event is on the replica");
         primary.cli(&["CONFIG", "SET", "appendonly", "yes"]).await;
     }

@@ -1,12 +1,13 @@
 //! Encryption at rest: what Redis has on its disk, and which keys a process needs.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 
-use recadero::store::lease::Commit;
-use recadero::store::records::ResendFrom;
-use recadero::store::redis::{Encryption, RedisStore, Rotation};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::Commit;
+use recadero_core::store::records::ResendFrom;
+use recadero_redis::{Encryption, RedisStore, Rotation};
 
 use super::backends::{encryption_key, encryption_key_of};
 use super::redis_open::{expect_refused, open};

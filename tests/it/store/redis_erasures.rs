@@ -1,12 +1,12 @@
 //! Erasures while the archive is off. Only a store that outlives its processes can be in that state.
 
-use recadero::store::redis::RedisStore;
-use recadero_core::clock::Clock;
 use recadero_core::ids::ContactHash;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::journal::{ERASURES_BYTES_MAX, Erased, JournalStore, Marked};
 use recadero_core::store::{AdminStore, ErasureStore, MembershipStore, Store};
+use recadero_redis::RedisStore;
 
 use super::backends::{open_redis, redis_options};
 use super::store_fixture::{HOUR, MINUTE, StoreFixture, ep, partition_of, ws};

@@ -1,15 +1,16 @@
 //! Data that a later release has written: longer records, further fields, and names that this release does not know.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 
-use recadero::store::lease::Commit;
-use recadero::store::records::{PutResult, ResendFrom};
-use recadero::store::redis::Encryption;
-use recadero::store::seek::Seek;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::reporting::audit::{Actor, ActorKind, AuditAction, AuditEntry};
 use recadero_core::reporting::notice::{Channel, DisableReason};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::Commit;
+use recadero_core::store::records::{PutResult, ResendFrom};
+use recadero_core::store::seek::Seek;
+use recadero_redis::Encryption;
 
 use super::backends::{encryption_key, open_redis};
 use super::redis_data::key;

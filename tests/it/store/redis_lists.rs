@@ -1,10 +1,11 @@
 //! Long lists: a script must not pass more arguments to one command than Lua's stack can hold, whatever the options.
 
-use recadero::store::append::{AppendOutcome, ReservedPermits};
-use recadero::store::lease::{Commit, Lease};
-use recadero::store::records::{PutResult, ResendFrom};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::{AppendOutcome, ReservedPermits};
+use recadero_core::store::lease::{Commit, Lease};
+use recadero_core::store::records::{PutResult, ResendFrom};
+use recadero_core::store::short_forms::ShortForms;
 
 use super::backends::open_redis;
 use super::redis_data::key;
@@ -78,7 +79,7 @@ async fn an_endpoint_can_be_changed_with_any_number_of_kept_payloads() {
         let (fixture, _) = fixture_with_payloads(count).await;
         fixture.disable("ep_a").await;
         fixture.advance(HOUR);
-        let discarded = fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable");
+        let discarded = fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable");
         assert_eq!(discarded, Some(2), "{count}");
         fixture.store.delete_endpoint(&ws("w"), &ep("ep_a")).await.expect("delete");
     }
@@ -96,6 +97,6 @@ async fn an_event_can_be_appended_to_any_number_of_lanes() {
     let appended = fixture.append_with_permits(&[event], permits).await;
     assert_eq!((appended.outcomes, appended.pre_leases.len()), (vec![AppendOutcome::Stored], usize::from(LANES)));
     fixture.disable("ep_a").await;
-    assert_eq!(fixture.store.enable(&ws("w"), &ep("ep_a"), false).await.expect("enable"), Some(0));
+    assert_eq!(fixture.store.enable_fully(&ws("w"), &ep("ep_a"), false).await.expect("enable"), Some(0));
     assert_eq!(fixture.store.delete_workspace(&ws("w")).await.expect("delete"), Some(u64::from(LANES)));
 }

@@ -1,11 +1,12 @@
 //! Moves of a long backlog, beside other work that takes Redis several steps.
 
 use bytes::Bytes;
-use recadero::store::append::Append;
 use recadero_core::ids::ContactHash;
+use recadero_core::store::append::Append;
 use recadero_core::store::erasure::ErasurePosition;
 use recadero_core::store::moves::{MOVE_STEP_BYTES, MOVE_STEP_EVENTS, MoveProgress, MoveStep};
 use recadero_core::store::scans::Scope;
+use recadero_core::store::short_forms::ShortForms;
 
 use super::backends::open_redis;
 use super::redis_data::key;
@@ -74,7 +75,7 @@ async fn an_erasure_misses_no_event_that_is_moved_between_its_steps() {
 async fn a_discard_drops_the_events_that_are_moved_meanwhile() {
     let fixture = backlog_to_move(2, 16).await;
     let (w, a) = (ws("w"), ep("ep_a"));
-    let (discarded, ()) = tokio::join!(fixture.store.enable(&w, &a, true), finish_move(&fixture));
+    let (discarded, ()) = tokio::join!(fixture.store.enable_fully(&w, &a, true), finish_move(&fixture));
     assert_eq!(discarded.unwrap(), Some(EVENTS));
     assert_eq!(fixture.partition_stats().await.backlog_events, 0);
     fixture.publish(&["new"]).await;

@@ -1,20 +1,22 @@
 //! The Redis store and its server: which servers are accepted, and what happens if the server is full or unavailable.
 
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::short_forms::ShortAppend;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::append::{Appender, MemoryUsage, ReservedPermits};
-use recadero::store::ephemeral::EphemeralKey;
-use recadero::store::lease::{DueQuery, Pool};
-use recadero::store::records::PutResult;
-use recadero::store::redis::{Durability, Options, RedisStore};
-use recadero::store::seek::Seek;
-use recadero::store::{AppendStore, MembershipStore, StoreError};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::{Appender, MemoryUsage, ReservedPermits};
+use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::lease::{DueQuery, Pool};
+use recadero_core::store::records::PutResult;
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{AppendStore, MembershipStore, StoreError};
+use recadero_redis::{Durability, Options, RedisStore};
 
 use super::backends::{ALL_PARTITIONS, START_MS, redis_options};
 use super::redis_data::key;
@@ -29,7 +31,7 @@ use crate::rig::sentinel::Sentinel;
 pub async fn open(server: &Redis, change: impl FnOnce(&mut Options)) -> Result<RedisStore, StoreError> {
     let mut options = redis_options(server, Policy::default());
     change(&mut options);
-    RedisStore::open(options, Telemetry::default()).await
+    RedisStore::open(options, Renewal::default(), Telemetry::default()).await
 }
 
 pub fn expect_refused(opened: Result<RedisStore, StoreError>) -> String {
@@ -59,11 +61,13 @@ async fn a_different_number_of_partitions_is_refused() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn data_with_another_schema_version_is_refused() {
-    for (version, advice) in [("1", "run `recadero migrate`"), ("1000", "use a newer release")] {
+    for (version, advice) in
+        [("1", "run `recadero migrate`"), ("7", "run `recadero migrate`"), ("1000", "use a newer release")]
+    {
         let server = Redis::start_with(&[]).await;
         server.query(&["HSET", "t:meta", "schema", version]).await.expect("HSET");
         let why = expect_refused(open(&server, |_| ()).await);
-        assert!(why.contains(&format!("schema version {version},")) && why.contains(advice), "{why}");
+        assert!(why.contains(&format!("has format {version},")) && why.contains(advice), "{why}");
         assert_eq!(why.lines().count(), 1, "{why}");
         let stored = server.query(&["HGET", "t:meta", "schema"]).await.expect("HGET");
         assert_eq!(redis::from_redis_value::<String>(stored).expect("a number"), version, "the data is unchanged");
@@ -87,7 +91,7 @@ async fn no_events_are_appended_after_the_eviction_policy_has_changed() {
     server.query(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).await.expect("CONFIG SET");
     assert!(open_appender(&store).await.is_err_and(|why| why.contains("noeviction")));
     let mut appends = 0;
-    while let Ok(appended) = appender.append(&[], ReservedPermits::NONE).await {
+    while let Ok(appended) = appender.append_plainly(&[], ReservedPermits::NONE).await {
         assert!(appended.outcomes.is_empty() && appends < 100, "it checks the policy periodically");
         tokio::time::sleep(Duration::from_millis(200)).await;
         appends += 1;
@@ -102,11 +106,11 @@ async fn every_primary_of_a_cluster_is_checked() {
     let cluster = RedisCluster::start_without_replicas(&["--appendonly", "yes", "--appendfsync", "always"]).await;
     let options = Options { url: cluster.urls(), ..redis_options(&cluster.primaries[0], Policy::default()) };
     let options = Options { durability: Durability::Disk, ..options };
-    let open = async || RedisStore::open(options.clone(), Telemetry::default()).await;
+    let open = async || RedisStore::open(options.clone(), Renewal::default(), Telemetry::default()).await;
     let store = open().await.expect("opens");
     let appender = store.open_appender().await.expect("appender");
     for workspace in one_workspace_per_partition() {
-        appender.append(&[unmatched_event(&workspace, "a")], ReservedPermits::NONE).await.expect("append");
+        appender.append_plainly(&[unmatched_event(&workspace, "a")], ReservedPermits::NONE).await.expect("append");
     }
     appender.persist().await.expect("the events are on disk");
     for node in &cluster.primaries {
@@ -164,7 +168,7 @@ async fn the_primary_is_found_through_sentinels() {
     let sentinel = Sentinel::start_with(server.port(), "").await;
     let options = Options { url: sentinel.url(), ..redis_options(&server, Policy::default()) };
     for _ in 0..3_000 {
-        if let Ok(store) = RedisStore::open(options.clone(), Telemetry::default()).await {
+        if let Ok(store) = RedisStore::open(options.clone(), Renewal::default(), Telemetry::default()).await {
             let mut notifications = store.ready_notifications("m").await.expect("notify_ready");
             store.notify_ready("m", &[lane("ep_a")]).await.expect("notify_ready");
             assert!(notifications.recv().await.is_some());
@@ -189,7 +193,8 @@ async fn a_full_redis_refuses_events_and_can_still_deliver() {
     fixture.publish(&["a", "b"]).await;
     server.query(&["CONFIG", "SET", "maxmemory", "1"]).await.expect("CONFIG SET");
     let event = fixture.event("w", "c", contact(1)).await;
-    let refused = fixture.store.open_appender().await.expect("appender").append(&[event], ReservedPermits::NONE).await;
+    let refused =
+        fixture.store.open_appender().await.expect("appender").append_plainly(&[event], ReservedPermits::NONE).await;
     assert!(matches!(refused, Err(StoreError::Full(_))), "{refused:?}");
     assert_eq!(fixture.deliver_all().await, ["a", "b"]);
     let created = fixture.store.put_endpoint(&ws("w"), &ep("ep_b"), &endpoint_config(1, 1)).await;
@@ -208,11 +213,13 @@ async fn an_operation_is_refused_only_for_its_own_errors() {
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     let event = [fixture.event("w", "a", None).await];
     server.query(&["ACL", "SETUSER", "default", "-evalsha"]).await.expect("ACL");
-    let forbidden = fixture.store.open_appender().await.expect("appender").append(&event, ReservedPermits::NONE).await;
+    let forbidden =
+        fixture.store.open_appender().await.expect("appender").append_plainly(&event, ReservedPermits::NONE).await;
     assert!(matches!(forbidden, Err(StoreError::Unavailable(_))), "{forbidden:?}");
     server.query(&["ACL", "SETUSER", "default", "+evalsha"]).await.expect("ACL");
     server.query(&["SET", &key("workspace:w"), "damaged"]).await.expect("SET");
-    let damaged = fixture.store.open_appender().await.expect("appender").append(&event, ReservedPermits::NONE).await;
+    let damaged =
+        fixture.store.open_appender().await.expect("appender").append_plainly(&event, ReservedPermits::NONE).await;
     assert!(matches!(damaged, Err(StoreError::Refused(_))), "{damaged:?}");
 }
 
@@ -243,12 +250,12 @@ async fn the_store_reconnects_after_a_restart_of_redis() {
     let event = [fixture.event("w", "a", None).await];
     let appender = fixture.store.open_appender().await.expect("appender");
     server.restart().await;
-    let cut = appender.append(&event, ReservedPermits::NONE).await;
+    let cut = appender.append_plainly(&event, ReservedPermits::NONE).await;
     assert!(matches!(cut, Err(StoreError::Unavailable(_))), "{cut:?}");
     for _ in 0..3_000 {
         if fixture.store.workspace(&ws("w")).await.is_ok() {
             assert!(
-                appender.append(&event, ReservedPermits::NONE).await.is_err(),
+                appender.append_plainly(&event, ReservedPermits::NONE).await.is_err(),
                 "the appender of the old connection is no longer used"
             );
             return;
@@ -287,7 +294,7 @@ async fn a_deliverer_receives_its_notifications() {
 async fn the_store_works_on_a_cluster() {
     let cluster = RedisCluster::start_without_replicas(&[]).await;
     let options = Options { url: cluster.urls(), ..redis_options(&cluster.primaries[0], Policy::default()) };
-    let store = RedisStore::open(options, Telemetry::default()).await.expect("opens");
+    let store = RedisStore::open(options, Renewal::default(), Telemetry::default()).await.expect("opens");
     let mut notifications = store.ready_notifications("m").await.expect("notify_ready");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     fixture.create_endpoint("ep_a", 2).await;
@@ -302,7 +309,7 @@ async fn the_store_works_on_a_cluster() {
     for name in ["one", "two", "three", "four", "five"] {
         fixture.set_plan(name, "advanced").await;
     }
-    assert_eq!(fixture.store.workspaces(Seek::First, None, 10).await.expect("workspaces").len(), 6);
+    assert_eq!(fixture.store.workspaces(Seek::First, None, 10).await.expect("workspaces").found.len(), 6);
     let groups: BTreeSet<u16> = ALL_PARTITIONS.iter().map(|partition| fixture.store.call_group(*partition)).collect();
     assert_eq!(groups.len(), ALL_PARTITIONS.len(), "partitions may be on different nodes");
     let stats = fixture.store.partition_stats(&ALL_PARTITIONS).await.expect("partition_stats");
@@ -317,7 +324,7 @@ async fn the_store_works_on_a_cluster() {
 async fn in_a_cluster_events_are_evicted_only_from_the_node_under_memory_pressure() {
     let cluster = RedisCluster::start_without_replicas(&[]).await;
     let options = Options { url: cluster.urls(), ..redis_options(&cluster.primaries[0], Policy::default()) };
-    let store = RedisStore::open(options, Telemetry::default()).await.expect("opens");
+    let store = RedisStore::open(options, Renewal::default(), Telemetry::default()).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     fixture.create_endpoint("ep_a", 1).await;
     fixture.publish(&["1", "2", "3", "4"]).await;

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use recadero::store::seek::Seek;
 use recadero_core::settings::policy::{ArchivePolicy, Limits, Policy};
+use recadero_core::store::seek::Seek;
 
 use super::backends::open_redis;
 use super::store_fixture::{StoreFixture, contact, ep, lane, partition_of, ws};

@@ -1,11 +1,11 @@
 //! What the archive misses because a process lacks its URL is never claimed to be there.
 
-use recadero::store::redis::{Durability, RedisStore};
-use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::MembershipStore;
 use recadero_core::store::journal::{ArchiveLink, JournalStore, LinkState};
+use recadero_redis::{Durability, RedisStore};
 
 use super::backends::{open_redis, redis_options};
 use super::redis_open::open;

@@ -1,22 +1,24 @@
 //! What a platform costs Redis, counted in calls, commands and round trips.
 
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::short_forms::ShortForms;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use recadero::clock::Clock;
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::MaintenanceStore;
-use recadero::store::append::{AppendOptions, ReservedPermits};
-use recadero::store::lease::{ClaimRequest, DueQuery, NextStep, Pool};
-use recadero::store::records::{Config, Retention, Workspace};
-use recadero::store::redis::{Options, RedisStore};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::store::MaintenanceStore;
+use recadero_core::store::append::{AppendOptions, ReservedPermits};
+use recadero_core::store::lease::{ClaimRequest, DueQuery, NextStep, Pool};
+use recadero_core::store::records::{Config, Retention, Workspace};
+use recadero_redis::{Options, RedisStore};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -111,7 +113,12 @@ async fn the_sweep_of_an_idle_installation_has_a_fixed_rate() {
     let server = Redis::start_with(&[]).await;
     let options =
         Options { prefix: "recadero".to_owned(), partitions: 16, ..redis_options(&server, Policy::default()) };
-    let store = RedisStore::open(Options { encryption: Default::default(), ..options }, Telemetry::default()).await;
+    let store = RedisStore::open(
+        Options { encryption: Default::default(), ..options },
+        Renewal::default(),
+        Telemetry::default(),
+    )
+    .await;
     platform(&StoreFixture::with_store(Arc::new(store.unwrap()), Policy::default()).await, 0..1_000).await;
     commands(&server).await;
     let clock = Clock::system();
@@ -166,15 +173,15 @@ async fn a_full_append_leases_its_lanes_with_their_configurations_and_four_calls
     let unknown_configs = events.iter().flat_map(|event| event.lanes.clone()).collect();
     let options = AppendOptions { unknown_configs, ..AppendOptions::default() };
     let permits = ReservedPermits { token: fixture.token(), count: 512 };
-    let appended = appender.append_with(&events, permits, &options).await.unwrap();
+    let appended = appender.append(&events, permits, &options).await.unwrap();
     assert_eq!((appended.pre_leases.len(), appended.configs.len()), (512, 512));
     let queries = ALL_PARTITIONS.map(|partition| DueQuery { partition, pool: Pool::Healthy, limit: 512 });
     assert_eq!(fixture.store.due(&queries).await.unwrap().concat().len(), 0);
     let leases: Vec<_> = options.unknown_configs.into_iter().map(|lane| (lane, permits.token)).collect();
     // The first call also sends the script.
-    fixture.store.give_back(&lane("ep_a"), permits.token).await.unwrap();
+    fixture.store.give_back_one(&lane("ep_a"), permits.token).await.unwrap();
     commands(fixture.server()).await;
-    fixture.store.give_back_all(&leases).await.unwrap();
+    fixture.store.give_back(&leases).await.unwrap();
     let calls = commands(fixture.server()).await["evalsha"];
     // The process also checks the server by real time.
     assert!((4..8).contains(&calls), "{calls} calls");
@@ -190,9 +197,9 @@ async fn a_claim_gets_a_configuration_again_only_after_it_may_have_changed() {
         let lane = fixture.publish(&[id]).await.ready.remove(0);
         let request = [ClaimRequest::new(lane, fixture.token(), None)];
         let mut earlier_cache = cache.clone();
-        let lease = expect_leased(fixture.store.claim_cached(&request, &mut cache).await.unwrap().remove(0));
+        let lease = expect_leased(fixture.store.claim(&request, &mut cache).await.unwrap().remove(0));
         // A repeated claim does not take the fast path.
-        let again = expect_leased(fixture.store.claim_cached(&request, &mut earlier_cache).await.unwrap().remove(0));
+        let again = expect_leased(fixture.store.claim(&request, &mut earlier_cache).await.unwrap().remove(0));
         assert_eq!(again.config, lease.config);
         fixture.deliver(&lease).await;
         lease.config
@@ -330,7 +337,12 @@ async fn distant_store(server: &Redis, policy: Policy) -> (StoreFixture, Arc<Ato
             });
         }
     });
-    let store = RedisStore::open(Options { url, ..redis_options(server, policy.clone()) }, Telemetry::default()).await;
+    let store = RedisStore::open(
+        Options { url, ..redis_options(server, policy.clone()) },
+        Renewal::default(),
+        Telemetry::default(),
+    )
+    .await;
     (StoreFixture::with_store(Arc::new(store.unwrap()), policy).await, round_trips)
 }
 

@@ -7,7 +7,7 @@ use recadero_core::store::records::ResendFrom;
 
 use super::backends::open_redis;
 use super::redis_data::key;
-use super::store_fixture::{HOUR, StoreFixture, ep, ev, lane, partition_of, ws};
+use super::store_fixture::{StoreFixture, ep, ev, partition_of, ws};
 
 pub(super) const DROPPED_KEYS: [&str; 4] = ["dropped", "dropped_by_number", "dropped_by_time", "dropped_bodies"];
 
@@ -42,38 +42,6 @@ pub(super) async fn assert_no_dropped_keys(fixture: &StoreFixture) {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn events_that_arrive_after_a_queue_was_deleted_are_all_delivered() {
-    for is_leased in [false, true] {
-        let fixture = store_with(Limits { backlog_events: 3, ..Limits::default() }).await;
-        publish_each(&fixture, &["kept-1", "kept-2"]).await;
-        fixture.deliver_all().await;
-        publish_each(&fixture, &["deleted-1", "deleted-2", "deleted-3"]).await;
-        let lease = if is_leased { Some(fixture.lease(&lane("ep_a")).await) } else { None };
-        fixture.server().cli(&["DEL", &key("queue:w/ep_a.1.0")]).await;
-
-        publish_each(&fixture, &["1", "2", "3"]).await;
-        assert_eq!(fixture.partition_stats().await.backlog_events, 3);
-        if let Some(lease) = lease {
-            fixture.deliver(&lease).await;
-            fixture.store.give_back(&lease.lane, lease.token).await.unwrap();
-        }
-        assert_eq!(fixture.deliver_all().await, ["1", "2", "3"], "leased: {is_leased}");
-    }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn events_that_are_resent_after_a_queue_was_deleted_are_all_delivered() {
-    let fixture = store_with(Limits { backlog_events: 2, ..Limits::default() }).await;
-    publish_each(&fixture, &["1", "2", "kept-1", "kept-2"]).await;
-    fixture.deliver_all().await;
-    fixture.server().cli(&["DEL", &key("queue:w/ep_a.1.0")]).await;
-    fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Dropped, &[ev("1"), ev("2")]).await.unwrap();
-    assert_eq!(fixture.deliver_all().await, ["1", "2"]);
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
 async fn a_resend_that_a_damaged_key_refuses_leaves_the_event_in_the_dropped_list() {
     for name in ["queue:w/ep_a.1.0", "resent:w/ep_a", "dropped_by_time:w/ep_a"] {
         let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
@@ -87,21 +55,6 @@ async fn a_resend_that_a_damaged_key_refuses_leaves_the_event_in_the_dropped_lis
         assert_eq!(fixture.dropped_ids("ep_a").await, ["1"], "{name}");
         resend().await.unwrap();
         assert_eq!(fixture.deliver_all().await, ["1"], "{name}");
-    }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_dropped_list_whose_keys_were_deleted_counts_only_later_events() {
-    for later in [&[][..], &["4"]] {
-        let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
-        publish_each(&fixture, &["1", "2", "3"]).await;
-        for name in DROPPED_KEYS {
-            fixture.server().cli(&["DEL", &key(&format!("{name}:w/ep_a"))]).await;
-        }
-        publish_each(&fixture, later).await;
-        fixture.run_maintenance().await;
-        assert_eq!(fixture.endpoint("ep_a").await.dropped.events, later.len() as u64);
     }
 }
 
@@ -160,24 +113,6 @@ async fn a_dropped_list_without_its_index_can_be_evicted() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_dropped_list_whose_entries_were_deleted_leaves_nothing_behind() {
-    for expires in [false, true] {
-        let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
-        publish_each(&fixture, &["1", "2", "3"]).await;
-        fixture.deliver_all().await;
-        assert_eq!(fixture.server().cli(&["DEL", &key("dropped:w/ep_a")]).await, redis::Value::Int(1));
-        if expires {
-            fixture.advance(72 * HOUR);
-            fixture.run_maintenance().await;
-        } else {
-            evict_all(&fixture).await;
-        }
-        assert_no_dropped_keys(&fixture).await;
-    }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
 async fn maintenance_leaves_a_dropped_list_alone_while_some_of_its_keys_are_missing() {
     for names in [&DROPPED_KEYS[..1], &DROPPED_KEYS[..2], &DROPPED_KEYS[..3]] {
         let fixture = store_with(Limits { backlog_events: 1, ..Limits::default() }).await;
@@ -193,38 +128,5 @@ async fn maintenance_leaves_a_dropped_list_alone_while_some_of_its_keys_are_miss
         assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 2, "{names:?}");
         fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Dropped, &[ev("1"), ev("2")]).await.unwrap();
         assert_eq!(fixture.deliver_all().await, ["1", "2"], "{names:?}");
-    }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn relief_does_not_wait_for_borrowed_events_that_were_deleted() {
-    for name in ["queue", "dropped"] {
-        let limits = Limits { backlog_bytes: 30, ..Limits::default() };
-        let policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), limits, ..Policy::default() };
-        let fixture = StoreFixture::open_with(&open_redis, policy).await;
-        fixture.create_endpoint("ep_a", 1).await;
-        fixture.publish(&["kept"]).await;
-        fixture.deliver_all().await;
-        for id in 100..120 {
-            fixture.publish(&[&id.to_string()]).await;
-        }
-        fixture.disable("ep_a").await;
-        if name == "dropped" {
-            fixture.advance(72 * HOUR);
-            fixture.run_maintenance().await;
-        }
-        let keys = fixture.server().cli(&["KEYS", &format!("*:{name}:*")]).await;
-        let [key]: [String; 1] = redis::from_redis_value(keys).unwrap();
-        let borrowers = async || fixture.store.borrowers(&[partition_of("w")]).await.unwrap();
-        let borrower = borrowers().await.remove(0);
-        let deletion: &[&str] = if name == "queue" { &["LTRIM", &key, "0", "1"] } else { &["DEL", &key] };
-        fixture.server().cli(deletion).await;
-
-        let evicted = fixture.store.evict_borrowed(&borrower, u64::MAX, 0).await;
-        if name == "queue" {
-            assert!(matches!(evicted, Err(StoreError::Refused(_))), "relief skips a refused endpoint: {evicted:?}");
-        }
-        assert_eq!(borrowers().await, [], "{name}");
     }
 }

@@ -1,21 +1,23 @@
 //! Backlogs that take Redis several steps. The memory store does the same in one, so no comparison covers them.
 
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
 use rand::RngExt as _;
-use recadero::store::append::Append;
-use recadero::store::redis::RedisStore;
-use recadero_core::clock::Clock;
 use recadero_core::ids::ContactHash;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::Append;
 use recadero_core::store::erasure::ErasurePosition;
 use recadero_core::store::scans::{Discard, Lookup, Scope};
-use recadero_core::store::{AdminStore, ErasureStore, MaintenanceStore, QueryStore};
+use recadero_core::store::{AdminStore, ErasureStore, MaintenanceStore};
+use recadero_redis::RedisStore;
 use tokio::sync::Notify;
 
 use super::backends::{open_redis, redis_options};
@@ -58,7 +60,7 @@ async fn begin_discard(fixture: &StoreFixture) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         runtime.block_on(async {
             let store = RedisStore::open_at(options, Telemetry::default(), clock).await.expect("a store");
-            store.enable_within(&ws("w"), &ep("ep_a"), true, Duration::ZERO).await
+            store.enable(&ws("w"), &ep("ep_a"), true, Duration::ZERO).await
         })
     };
     let enabling = tokio::task::spawn_blocking(process).await.unwrap().unwrap().unwrap();
@@ -168,7 +170,7 @@ async fn a_discard_whose_request_is_cut_off_reports_its_finished_steps() {
     tokio::select! {
         biased;
         () = two_steps => {}
-        _ = store.enable_within(&w, &a, true, MINUTE) => panic!("the discard has ended"),
+        _ = store.enable(&w, &a, true, MINUTE) => panic!("the discard has ended"),
     }
     let discarded = EVENTS - fixture.endpoint("ep_a").await.backlog_events;
     let reported = watch.reported.load(Ordering::Relaxed);
@@ -183,7 +185,7 @@ async fn enabling_during_a_discard_finishes_it_and_keeps_newer_events() {
         let fixture = long_backlog().await;
         begin_discard(&fixture).await;
         fixture.publish(&["new"]).await;
-        fixture.store.enable(&ws("w"), &ep("ep_a"), discard).await.unwrap();
+        fixture.store.enable_fully(&ws("w"), &ep("ep_a"), discard).await.unwrap();
         assert_eq!(fixture.deliver_all().await, ["new"]);
     }
 }
@@ -205,7 +207,7 @@ async fn the_searches_of_all_processes_share_a_budget_that_leaves_room_for_erasu
     let fixture = long_backlog().await;
     let (w, a, unknown) = (ws("w"), ep("ep_a"), ev("unknown"));
     let options = redis_options(fixture.server(), fixture.policy.clone());
-    let store = RedisStore::open(options, Telemetry::default()).await.expect("a store");
+    let store = RedisStore::open(options, Renewal::default(), Telemetry::default()).await.expect("a store");
     // Another process has just used up the share of searches.
     fixture.server().query(&["HSET", &key("workspace:w"), "scans", "9999999999999 5000"]).await.unwrap();
     let searches = async {
@@ -236,7 +238,11 @@ async fn expiry_keeps_to_the_budget_of_its_workspace_and_delays_no_other() {
     fixture.store.put_endpoint(&ws(&neighbour()), &ep("ep_x"), &endpoint_config(1, 1)).await.unwrap();
     fixture.append(&[fixture.event(&neighbour(), "old", None).await]).await;
     // By the server's clock, all events have expired. Discards have used up their share.
-    let store = RedisStore::open(redis_options(fixture.server(), fixture.policy.clone()), Telemetry::default());
+    let store = RedisStore::open(
+        redis_options(fixture.server(), fixture.policy.clone()),
+        Renewal::default(),
+        Telemetry::default(),
+    );
     let store = store.await.expect("a store");
     fixture.server().query(&["HSET", &key("workspace:w"), "scans", "0 0 0 0 0 0 9999999999999 5000"]).await.unwrap();
 
@@ -316,7 +322,7 @@ async fn the_dropped_list_of_a_borrower_is_measured_apart_from_its_waiting_event
     let mut policy = Policy { backlog_borrow: true, memory_max: Some(1 << 30), ..Policy::default() };
     policy.limits.backlog_bytes = 1_000_000;
     let fixture = large_events_in_front(policy, 40).await;
-    fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.unwrap();
+    fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.unwrap();
     let compressible = Append { body: vec![b'1'; 5_000].into(), ..fixture.event("w", "new", None).await };
     fixture.append(&[compressible]).await;
     let borrower = fixture.store.borrowers(&[partition_of("w")]).await.unwrap().remove(0);
@@ -328,8 +334,8 @@ async fn the_dropped_list_of_a_borrower_is_measured_apart_from_its_waiting_event
 async fn a_step_ends_early_among_events_that_are_larger_than_their_average() {
     let fixture = large_events_in_front(Policy::default(), 80).await;
     let (w, a) = (ws("w"), ep("ep_a"));
-    let step = fixture.store.enable_within(&w, &a, true, Duration::ZERO).await.unwrap().unwrap();
-    assert!(step.is_pending && step.switched.discarded <= 11, "{step:?}");
+    let step = fixture.store.enable(&w, &a, true, Duration::ZERO).await.unwrap().unwrap();
+    assert!(step.is_pending && step.discarded <= 11, "{step:?}");
 
     let fixture = large_events_in_front(Policy::default(), 80).await;
     let step = fixture.store.erase_contact(&w, &a, ContactHash(1), 0, ErasurePosition::default()).await.unwrap();
@@ -343,11 +349,11 @@ async fn the_search_of_a_handover_continues_where_the_last_one_has_stopped() {
     let mut reads = Vec::new();
     for _ in 0..2 {
         fixture.server().cli(&["CONFIG", "RESETSTAT"]).await;
-        assert_eq!(fixture.store.waiting_seq(&ws("w"), &ep("ep_a"), &ev("e6690")).await.unwrap(), Some(6_690));
+        assert_eq!(fixture.store.find_waiting_seq(&ws("w"), &ep("ep_a"), &ev("e6690")).await.unwrap(), Some(6_690));
         let stats = fixture.server().info("commandstats").await;
         let calls = stats.split_once("cmdstat_lrange:calls=").unwrap().1.split_once(',').unwrap().0;
         reads.push(calls.parse::<u64>().unwrap());
     }
     assert!(3 * reads[1] < reads[0], "{reads:?}");
-    assert_eq!(fixture.store.waiting_seq(&ws("w"), &ep("ep_a"), &ev("e900")).await.unwrap(), Some(900));
+    assert_eq!(fixture.store.find_waiting_seq(&ws("w"), &ep("ep_a"), &ev("e900")).await.unwrap(), Some(900));
 }

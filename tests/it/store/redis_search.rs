@@ -1,12 +1,13 @@
 //! The search in a Redis store with many customers.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Instant;
 
 use futures_util::{StreamExt, stream};
-use recadero::store::records::{Config, Workspace};
-use recadero::store::search::Search;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::records::{Config, Workspace};
+use recadero_core::store::search::Search;
 
 use super::backends::open_redis;
 use super::store_fixture::{ep, ws};

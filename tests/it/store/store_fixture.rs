@@ -1,25 +1,29 @@
 //! A store with a clock, and what routers, deliverers and users do with it.
 
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use recadero::store::Store;
-use recadero::store::append::{Append, Appended, Appender, Part, ReservedPermits};
-use recadero::store::dropped_events::DroppedEvents;
-use recadero::store::erasure::{ErasedData, ErasurePosition};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Lease, NextStep, Pool, Token};
-use recadero::store::maintenance::{MaintenanceStep, PartitionStats};
-use recadero::store::outbox::{LeasedNotice, NoticeResult};
-use recadero::store::records::{AttemptRow, DroppedEvent, Endpoint, PutResult};
-use recadero::store::seek::Seek;
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry;
 use recadero_core::events::event::Event;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use recadero_core::reporting::notice::{DropReason, NoticeKind};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::Store;
+use recadero_core::store::append::{Append, Appended, Appender, Part, ReservedPermits};
+use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::erasure::{ErasedData, ErasurePosition};
+use recadero_core::store::lease::{
+    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Lease, NextStep, Pool, Token,
+};
+use recadero_core::store::maintenance::{MaintenanceStep, PartitionStats};
+use recadero_core::store::outbox::{LeasedNotice, NoticeResult};
+use recadero_core::store::records::{AttemptRow, DroppedEvent, Endpoint, PutResult};
+use recadero_core::store::seek::Seek;
 
 use super::backends::{ALL_PARTITIONS, EmptyStore, ManualClock, Open, PARTITIONS};
 use crate::fixtures::{attempt_row, endpoint_config, workspace_on};
@@ -173,12 +177,12 @@ impl StoreFixture {
     }
 
     pub async fn enable(&self, endpoint: &str) {
-        let enabled = self.store.enable(&ws("w"), &ep(endpoint), false).await.expect("enable");
+        let enabled = self.store.enable_fully(&ws("w"), &ep(endpoint), false).await.expect("enable");
         assert_eq!(enabled, Some(0));
     }
 
     pub async fn disable(&self, endpoint: &str) {
-        assert!(self.store.disable(&ws("w"), &ep(endpoint)).await.expect("disable"));
+        assert!(self.store.disable(&ws("w"), &ep(endpoint)).await.expect("disable").is_some());
     }
 
     /// An event with its lanes, as a router appends it.
@@ -200,7 +204,7 @@ impl StoreFixture {
     }
 
     pub async fn append_with_permits(&self, events: &[Append], permits: ReservedPermits) -> Appended {
-        self.appender.append(events, permits).await.expect("append")
+        self.appender.append_plainly(events, permits).await.expect("append")
     }
 
     /// Appends events of `w` without a contact, in one call.
@@ -241,7 +245,7 @@ impl StoreFixture {
 
     pub async fn claim_as(&self, lane: &LaneId, token: Token) -> Claim {
         let request = ClaimRequest::new(lane.clone(), token, None);
-        let mut claims = self.store.claim(&[request]).await.expect("claim");
+        let mut claims = self.store.claim_uncached(&[request]).await.expect("claim");
         claims.pop().expect("each request has a result")
     }
 
@@ -391,7 +395,7 @@ pub async fn due_round(store: &dyn Store, partition: Partition) -> MaintenanceSt
 }
 
 async fn sum_of_steps(
-    maintain: impl AsyncFn(Option<u64>) -> recadero::store::Result<MaintenanceStep>,
+    maintain: impl AsyncFn(Option<u64>) -> recadero_core::store::Result<MaintenanceStep>,
 ) -> MaintenanceStep {
     let mut round = MaintenanceStep::default();
     for _ in 0..MAINTENANCE_STEPS_MAX {

@@ -56,7 +56,7 @@ impl<'a> Management<'a> {
                     "a copy of the system's CA file, and name that in SSL_CERT_FILE for doctor only"
                 };
                 // Only the debug form has the cause.
-                let advice = recadero_core::tls::advice(&format!("{error:?}"), variable);
+                let advice = recadero_core::security::tls::advice(&format!("{error:?}"), variable);
                 let advice = advice.map(|advice| format!(": {advice}")).unwrap_or_default();
                 return Err(format!("cannot reach RabbitMQ's management API at {base}{advice}"));
             }

@@ -1,7 +1,7 @@
 //! Checks the policies of RabbitMQ's queues for `recadero doctor`, over the management API. AMQP does not show them.
 
+use recadero_core::messaging::rejects::REJECTED;
 use recadero_core::observe::finding::{Finding, Severity};
-use recadero_core::rejects::REJECTED;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use url::Url;

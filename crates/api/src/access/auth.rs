@@ -9,8 +9,8 @@ use axum::http::{Extensions, HeaderMap, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use recadero_core::ids::WorkspaceId;
-use recadero_core::sensitive::Sensitive;
-use recadero_core::sha256;
+use recadero_core::security::sensitive::Sensitive;
+use recadero_core::security::sha256;
 use subtle::ConstantTimeEq;
 
 use crate::access::grant::Grant;

@@ -19,7 +19,6 @@ pub const TOKEN_NAME_CHARS_MAX: usize = 60;
 
 /// Access to one workspace.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Grant {
     pub workspace: WorkspaceId,
     /// What the bearer may do.

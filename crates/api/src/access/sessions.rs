@@ -7,8 +7,8 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::ephemeral::EphemeralKey;
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -267,7 +267,6 @@ fn code_name(code: &str) -> EphemeralKey {
     EphemeralKey::of(&["console code", code])
 }
 
-/// The page has a key of its own, so that a process of the previous release still accepts the code.
 fn page_name(code: &str) -> EphemeralKey {
     EphemeralKey::of(&["page of a console code", code])
 }

@@ -6,7 +6,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use recadero_core::sha256::HmacKey;
+use recadero_core::security::sha256::HmacKey;
 
 /// The longest text that is verified, in bytes.
 const TEXT_BYTES_MAX: usize = 512;

@@ -30,7 +30,6 @@ const CONCURRENT_READS: usize = 64;
 
 /// Access to all workspaces.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct StaffGrant {
     /// Whom the token is for.
     pub name: String,

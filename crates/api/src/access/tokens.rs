@@ -15,7 +15,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::sensitive::Sensitive;
+use recadero_core::security::sensitive::Sensitive;
 
 use crate::access::grant::Grant;
 use crate::access::signing_keys::{KeyIndex, Purpose, SigningKeys};
@@ -45,10 +45,6 @@ pub struct WorkspaceTokens {
     pub keys: SigningKeys,
     pub generations: Arc<TokenGenerations>,
 }
-
-// The library promises unwind safety, which a lock of `parking_lot` does not imply.
-impl std::panic::RefUnwindSafe for WorkspaceTokens {}
-impl std::panic::UnwindSafe for WorkspaceTokens {}
 
 impl WorkspaceTokens {
     /// Uses these keys. Without keys, there are no workspace tokens.

@@ -18,7 +18,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use recadero_core::sha256::HmacKey;
+use recadero_core::security::sha256::HmacKey;
 use recadero_core::store;
 use recadero_core::store::ephemeral::{EphemeralKey, EphemeralStore};
 

@@ -26,7 +26,6 @@ pub trait Demo: Send + Sync {
 
 /// A receiver of the demo.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Receiver {
     pub name: &'static str,
     /// The endpoint that delivers to it.
@@ -37,7 +36,6 @@ pub struct Receiver {
 
 /// An e-mail that was caught instead of being sent.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct CaughtEmail {
     /// When the reported change happened, in Unix milliseconds.
     pub at_ms: u64,

@@ -4,6 +4,7 @@
 //! error responses, is added here.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
@@ -17,13 +18,14 @@ use utoipa::openapi::schema::AdditionalProperties;
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{Content, InfoBuilder, LicenseBuilder, OpenApi, Ref, RefOr, Required, ResponseBuilder, Schema};
 
+use super::swagger_ui;
+use crate::Service;
 use crate::document::schemas;
 use crate::{Code, documented_routes};
 
 mod streamed;
 mod webhooks;
 
-#[doc(hidden)]
 pub use streamed::streamed;
 
 /// The path of the document.
@@ -76,13 +78,8 @@ pub struct Installation<'a> {
     pub allow_http: bool,
 }
 
-/// The document of an installation that has default settings, except for its event types.
-pub fn document(event_types: &EventTypes) -> OpenApi {
-    document_of(&Installation { event_types, allow_http: false })
-}
-
 /// The document of an installation.
-pub fn document_of(installation: &Installation<'_>) -> OpenApi {
+pub fn document(installation: &Installation<'_>) -> OpenApi {
     let mut document = without_events(installation);
     let described = installation.event_types.descriptions();
     document.components.get_or_insert_default().schemas.extend(described.iter().map(webhooks::event_schema));
@@ -217,19 +214,11 @@ fn complete(operation: &mut Operation, optional: &BTreeSet<String>) {
 }
 
 /// Serves the document, and a page that shows it.
-pub fn pages<S: Clone + Send + Sync + 'static>(installation: &Installation<'_>, explorer: Router<S>) -> Router<S> {
-    pages_at(None, installation, explorer)
-}
-
-/// The same pages, for an installation that may have a public URL.
-pub(crate) fn pages_at<S: Clone + Send + Sync + 'static>(
-    public_url: Option<&Url>,
-    installation: &Installation<'_>,
-    explorer: Router<S>,
-) -> Router<S> {
+pub(crate) fn pages(public_url: Option<&Url>, installation: &Installation<'_>) -> Router<Arc<Service>> {
     // Anyone can ask for the document, so all responses share one copy.
     let document = Bytes::from(serde_json::to_vec(&streamed(installation, public_url)).expect("a document is JSON"));
-    let pages = explorer.route(DOCUMENT, get(async move || ([(header::CONTENT_TYPE, "application/json")], document)));
+    let pages = swagger_ui::routes()
+        .route(DOCUMENT, get(async move || ([(header::CONTENT_TYPE, "application/json")], document)));
     pages.layer(axum::middleware::map_response(async |mut response: Response| {
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PAGE_POLICY));
@@ -268,7 +257,12 @@ mod tests {
     #[test]
     fn the_document_has_nothing_that_breaks_a_generator_of_clients() {
         let mut found = Vec::new();
-        find_obstacles(&serde_json::to_value(document(&EventTypes::new([]))).expect("a document"), "", &mut found);
+        find_obstacles(
+            &serde_json::to_value(document(&Installation { event_types: &EventTypes::new([]), allow_http: false }))
+                .expect("a document"),
+            "",
+            &mut found,
+        );
         assert_eq!(found, [] as [&str; 0]);
         let field = serde_json::json!({"properties": {"a": {"type": "null", "items": false, "default": {}}}});
         find_obstacles(&field, "", &mut found);
@@ -277,7 +271,9 @@ mod tests {
 
     #[test]
     fn the_document_lists_every_code_with_its_statuses() {
-        let document = serde_json::to_value(document(&EventTypes::new([]))).expect("a document");
+        let document =
+            serde_json::to_value(document(&Installation { event_types: &EventTypes::new([]), allow_http: false }))
+                .expect("a document");
         let listed = &document["components"]["schemas"]["Code"]["enum"];
         assert_eq!(*listed, serde_json::to_value(Code::ALL).expect("codes"));
         let known = |word: &str| Code::ALL.iter().find(|code| code.as_str() == word).copied();

@@ -176,7 +176,7 @@ pub fn metadata() -> Object {
     let description = format!(
         "Your own texts, by name. They are stored and returned, and never sent to the receiver. A string sets an entry, \
          null removes it, and entries that are not listed stay. To remove all, set the field itself to null. All entries \
-         together can have {METADATA_BYTES_MAX} bytes, as JSON without spaces. Metadata needs storage format 8."
+         together can have {METADATA_BYTES_MAX} bytes, as JSON without spaces."
     );
     let text = ObjectBuilder::new().schema_type(or_null(Type::String)).build();
     ObjectBuilder::new()
@@ -256,7 +256,7 @@ pub fn success() -> Schema {
 pub fn body_format() -> Object {
     let description = "What the endpoint gets: `json` is the event itself, and the default. `slack`, `teams` and `discord` \
         are a readable message for that service, whose success rule and rate then apply. They cannot be combined with \
-        `batch`, and need storage format 8.";
+        `batch`.";
     let names = BodyFormat::ALL.map(|format| Some(format.as_str())).into_iter().chain([None]);
     ObjectBuilder::new()
         .schema_type(or_null(Type::String))

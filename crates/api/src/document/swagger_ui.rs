@@ -18,8 +18,8 @@ use flate2::bufread::DeflateDecoder;
 use rawzip::{CompressionMethod, ZipArchive};
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
+use crate::Service;
 use crate::document::openapi::DOCUMENT;
-use crate::library::Api;
 use crate::service::path_prefix;
 
 const PAGE: &str = "index.html";
@@ -40,7 +40,7 @@ const FILES: [(&str, &str); 7] = [
 static CONTENTS: LazyLock<[Option<Vec<u8>>; FILES.len()]> = LazyLock::new(|| FILES.map(|(name, _)| unpack(name)));
 
 /// Serves the page `/docs`.
-pub fn routes() -> Router<Arc<Api>> {
+pub(super) fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/docs", get(redirect))
         .route("/docs/", get(async || file(PAGE)))
@@ -48,8 +48,8 @@ pub fn routes() -> Router<Arc<Api>> {
         .route("/docs/{name}", get(async |Path(name): Path<String>| file(&name)))
 }
 
-async fn redirect(State(api): State<Arc<Api>>) -> Redirect {
-    Redirect::to(&format!("{}/docs/", path_prefix(api.public_url.as_ref())))
+async fn redirect(State(service): State<Arc<Service>>) -> Redirect {
+    Redirect::to(&format!("{}/docs/", path_prefix(service.public_url.as_ref())))
 }
 
 fn file(name: &str) -> Response {
@@ -61,8 +61,8 @@ fn file(name: &str) -> Response {
 
 /// The script that starts Swagger UI. By default, it would send the document's URL to a public validator. Requests go
 /// to the host of the page, which can have another name than in the public URL.
-async fn initializer(State(api): State<Arc<Api>>) -> impl IntoResponse {
-    let prefix = path_prefix(api.public_url.as_ref());
+async fn initializer(State(service): State<Arc<Service>>) -> impl IntoResponse {
+    let prefix = path_prefix(service.public_url.as_ref());
     let script = format!(
         r##"window.onload = () => SwaggerUIBundle({{
   url: "{prefix}{DOCUMENT}",

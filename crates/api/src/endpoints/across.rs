@@ -113,7 +113,7 @@ impl Service {
     ) -> Result<Vec<(WorkspaceId, Endpoint)>, Problem> {
         let found = match query {
             Some(query) => {
-                omissions.take(self.store.find_readable_endpoints(query, access.searched_part(), PAGE_ROWS_MAX).await?)
+                omissions.take(self.store.find_endpoints(query, access.searched_part(), PAGE_ROWS_MAX).await?)
             }
             None => {
                 let overview = self.overview(PAGE_ROWS_MAX, omissions).await?;

@@ -10,13 +10,11 @@ use crate::{Service, UrlAccess};
 impl Service {
     /// The advice for an endpoint that was just read. If its log cannot be read, the advice rests on its last attempt, so that
     /// the endpoint can still be edited and enabled.
-    #[doc(hidden)]
     pub async fn advice(&self, access: UrlAccess, workspace: &WorkspaceId, endpoint: &Endpoint) -> Advice {
         self.advice_after(access, workspace, endpoint, None).await
     }
 
     /// The same after a test event, which the log may lack.
-    #[doc(hidden)]
     pub async fn advice_after(
         &self,
         access: UrlAccess,

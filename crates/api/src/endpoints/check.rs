@@ -248,7 +248,6 @@ impl Service {
         if before == Some(&after) {
             return Ok(CheckedChange::default());
         }
-        Settings::of(&after).require_format(self)?;
         if !ignores_plan {
             self.check_event_types(plan, before.map_or(&[], |config| &config.events), &after.events)?;
         }

@@ -107,7 +107,6 @@ impl Service {
         let restored_id = create.id.clone().map(EndpointId::trusted);
         let mut config = self.config_to_create(create)?;
         self.complete_locale(workspace, &mut config).await?;
-        Settings::of(&config).require_format(self)?;
         if !ignores_plan {
             self.require_plan(workspace).await?;
             self.require_event_types(workspace, None, &config.events).await?;
@@ -131,7 +130,7 @@ impl Service {
                 }
                 // The endpoint exists now, whatever happens, and the client needs its secret.
                 if config.unverified && imported.is_empty() {
-                    unverified = self.enable_endpoint(workspace, &claimed.id, false).await.err();
+                    unverified = self.enable_endpoint(workspace, &claimed.id, super::Backlog::Deliver).await.err();
                 }
             }
         }

@@ -7,7 +7,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::records::Endpoint;
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::clock::rfc3339;
 use recadero_core::credentials::receiver_auth::ReceiverAuth;
 use recadero_core::credentials::signing::SigningSecret;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::records::Endpoint;
 use serde::Serialize;
 use utoipa::ToSchema;

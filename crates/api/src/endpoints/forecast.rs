@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use recadero_core::attempts::attempt::Outcome;
-use recadero_core::clock::rounded_up;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::rounded_up;
 use recadero_core::store::records::Endpoint;
 use recadero_texts::Locale;
 use serde::Serialize;
@@ -30,7 +30,6 @@ pub struct Forecast {
 impl Service {
     /// `None` unless the endpoint is delivering a backlog, and has been measured for long enough. Also `None` while a
     /// gentle start sets the speed, which says nothing about the receiver or the future.
-    #[doc(hidden)]
     pub async fn forecast(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Forecast>, Problem> {
         // A gentle start lasts for a thousand deliveries, which can take a slow receiver an hour.
         let is_sending =

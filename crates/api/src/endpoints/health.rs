@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::{rfc3339, rounded_up};
+use recadero_core::process::clock::{rfc3339, rounded_up};
 use recadero_core::reporting::remedies::Remedy;
 use recadero_core::settings::pace::GentleStart;
 use recadero_core::store::records::{Attempt, Endpoint};

@@ -5,10 +5,10 @@
 //!
 //! Rejected: a route of its own, which would repeat every other field and check.
 
-use recadero_core::clock::HOUR_MS;
 use recadero_core::credentials::signing::{OVERLAP_HOURS, SECRETS_MAX, Secrets, SigningKey};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::parsing::input::typed;
+use recadero_core::process::clock::HOUR_MS;
 use recadero_core::store::records::Config;
 use recadero_core::webhook::sign::{KeyPair, PREFIX, SECRET_TEXT_MAX, Secret};
 use serde::{Deserialize, Deserializer, Serialize};

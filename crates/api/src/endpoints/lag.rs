@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::{millis, rounded_up};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::{millis, rounded_up};
 use recadero_core::reporting::delay_warnings::{LATE_AFTER_MS, LONG_DELAY_MS};
 use recadero_core::reporting::remedies::{Obstacle, Remedy, Speed};
 use recadero_core::store::records::Endpoint;
@@ -33,7 +33,6 @@ pub struct Lag {
 impl Service {
     /// `None` unless the endpoint is enabled and has had a backlog for some seconds. A delay that an outage on the platform's
     /// side causes has no remedy, and is left out too.
-    #[doc(hidden)]
     pub async fn lag(&self, workspace: &WorkspaceId, endpoint: &Endpoint, forecast: Option<Forecast>) -> Option<Lag> {
         if !self.has_old_backlog(endpoint) {
             return None;
@@ -58,7 +57,6 @@ impl Service {
     }
 
     /// Whether an endpoint [is behind](Lag::is_behind). It reads nothing for an endpoint that keeps up.
-    #[doc(hidden)]
     pub async fn is_behind(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<bool, Problem> {
         if !self.has_old_backlog(endpoint) {
             return Ok(false);
@@ -71,7 +69,6 @@ impl Service {
 
     /// How fast an endpoint can deliver. That of a disabled one comes from its rate and its last deliveries. `None` if its log
     /// cannot be read, which must not keep anybody from seeing or enabling it.
-    #[doc(hidden)]
     pub async fn speed(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Option<Speed> {
         if endpoint.config.format.is_json() {
             return read_speed(&*self.store, workspace, endpoint).await.ok();

@@ -1,7 +1,7 @@
 //! The events that an endpoint has lost in an outage, and whether they can be sent again.
 
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::records::Endpoint;
 use recadero_history::Lost;
 use serde::Serialize;
@@ -11,7 +11,6 @@ use crate::{Problem, Service};
 
 impl Service {
     /// What an endpoint has lost lately, if anything.
-    #[doc(hidden)]
     pub async fn lost(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Lost>, Problem> {
         let loss = self.store.loss(workspace, &endpoint.id).await?;
         let Some(loss) = loss.filter(|loss| loss.is_recent(self.now_ms())) else { return Ok(None) };
@@ -44,7 +43,7 @@ pub struct LostView {
 }
 
 impl LostView {
-    pub(crate) fn new(lost: Lost, can_exclude_discarded: bool) -> Self {
+    pub(crate) fn new(lost: Lost) -> Self {
         let Lost { loss, is_archived, is_archive_incomplete, since_ms } = lost;
         Self {
             events: loss.events,
@@ -54,21 +53,18 @@ impl LostView {
             last_at: rfc3339(loss.last_ms),
             archived: is_archived,
             archive_incomplete: is_archive_incomplete,
-            detail: detail(&lost, can_exclude_discarded),
+            detail: detail(&lost),
         }
     }
 }
 
-fn detail(lost: &Lost, can_exclude_discarded: bool) -> String {
+fn detail(lost: &Lost) -> String {
     let lacking = "check what the receiver lacks, and publish that again";
     if !lost.is_archived {
         return format!("they cannot be resent; {lacking}");
     }
-    let replay = if can_exclude_discarded {
-        "a replay from the archive with this `since`, the state `dropped` and `exclude_discarded` resends them"
-    } else {
-        "a replay from the archive with this `since` and the state `dropped` resends them, and any discarded events"
-    };
+    let replay =
+        "a replay from the archive with this `since`, the state `dropped` and `exclude_discarded` resends them";
     if lost.is_archive_incomplete {
         return format!("{replay}; the archive may lack some, so then {lacking}");
     }

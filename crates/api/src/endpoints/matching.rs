@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::process::clock::rfc3339;
 use recadero_core::routing::conditions::{Content, Pattern, PatternJson};
 use recadero_core::store::queued_event::QueuedEvent;
 use serde::{Deserialize, Serialize};
@@ -110,7 +110,6 @@ impl Service {
     }
 
     /// The last events of these types whose payloads are kept, newest first. Events of `endpoint` are always among them.
-    #[doc(hidden)]
     pub async fn recent_events(
         &self,
         workspace: &WorkspaceId,

@@ -25,7 +25,6 @@ use crate::setup::receiver_auth::AuthChange;
 
 /// The list of an endpoint's optional settings. It calls another macro with them, followed by the given fields. Both
 /// requests and the file of `recadero endpoints apply` are defined in this way.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! with_endpoint_settings {
     ($define:ident! { $($further_fields:tt)* }) => {

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::records::UrlPart;
 use tokio::sync::Mutex;
 
 use crate::request::path::is_endpoint_id;
@@ -39,7 +40,7 @@ impl Service {
     pub(super) async fn reserve_restored_id(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<(), Problem> {
         let (owners, valid_until) = &mut *self.stored_ids.0.lock().await;
         if self.clock.monotonic() >= *valid_until {
-            let all = self.store.find_endpoints("", usize::MAX).await?;
+            let all = self.store.find_endpoints("", UrlPart::Whole, usize::MAX).await?.require_complete()?;
             *owners = all.into_iter().map(|(workspace, id)| (id, workspace)).collect();
             *valid_until = self.clock.monotonic() + LISTED_FOR;
         }

@@ -19,9 +19,9 @@ use crate::request::page::Params;
 use crate::request::path::EndpointPath;
 use crate::{Caller, Code, Problem, ProblemReason, Service, UrlAccess, problem};
 
-/// Options for rotating a secret. Other fields are ignored.
-// The first release does not read this body, so its clients may send any fields.
+/// Options for rotating a secret.
 #[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Rotate {
     /// How long the previous secret stays active, in hours. Defaults to 24.
     #[serde(default, deserialize_with = "integer_or_null")]

@@ -1,20 +1,10 @@
-//! What an endpoint's settings mean: how a patch changes them, which of them differ, and the storage format they need.
+//! What an endpoint's settings mean: how a patch changes them, and which of them differ.
 //!
 //! Patches and configurations are taken apart without `..`, so a new setting does not compile until it is handled here.
 
-use recadero_core::credentials::receiver_auth::ReceiverAuth;
-use recadero_core::credentials::signing::SigningSecret;
 use recadero_core::routing::conditions::Conditions;
-use recadero_core::settings::policy::OnExhausted;
-use recadero_core::settings::subscription::wildcard_prefix;
 use recadero_core::settings::success::SuccessRule;
-use recadero_core::store::format::{
-    FORMAT_BATCHES, FORMAT_CHAT, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_METADATA, FORMAT_TIMEOUTS,
-    FORMAT_WILDCARD_CONDITIONS, FORMAT_WILDCARDS,
-};
 use recadero_core::store::records::Config;
-use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
-use recadero_core::webhook::sign::Secret;
 use serde::Serialize;
 use url::Url;
 
@@ -25,9 +15,6 @@ use crate::request::fields;
 use crate::setup::batch::BatchChange;
 use crate::setup::{client_certificate, receiver_auth};
 use crate::{Caller, Code, Errors, Problem, ProblemReason, Service};
-
-/// The longest secret that the release of format 3 reads.
-const FORMAT_3_SECRET_BYTES_MAX: usize = 256;
 
 /// The endpoint that a patch is applied to.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,14 +34,6 @@ struct Setting {
     name: &'static str,
     /// The value as it is stored. It can have secrets.
     json: String,
-    needs: Vec<Need>,
-}
-
-/// A part of a setting that releases of earlier formats do not honour.
-struct Need {
-    format: u64,
-    field: String,
-    what: String,
 }
 
 impl Settings {
@@ -181,56 +160,33 @@ impl Settings {
         #[rustfmt::skip]
         let Config {
             url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate, recover, batch,
-            on_exhausted, success, timeout_seconds, format, locale, metadata, external_id, secrets,
+            on_exhausted, success, timeout_seconds, format, locale, metadata, external_id,
+            // A rotation has an action of its own in the audit log.
+            secrets: _,
             // No patch sets these.
             version: _, past_urls: _, starts_disabled: _, has_restored_id: _, chat_until_version: _,
             unverified: _, contact_key: _, created_ms: _, updated_ms: _, unmasked: _,
         } = config;
-        // The release of format 3 would neither route nor send the events.
-        let wildcards = events.iter().filter(|it| wildcard_prefix(it.as_str()).is_some());
-        let wildcards = wildcards.map(|wildcard| Need::new(FORMAT_WILDCARDS, "events", wildcard.as_str()));
-        // It cannot read an endpoint that has one of these operators.
-        let operators = conditions.iter().filter_map(|(event_type, pattern)| {
-            Some(Need::new(4, &format!("conditions.{event_type}"), pattern.operator_of_format_4()?))
-        });
-        // The release of format 4 would ignore these conditions.
-        let on_wildcards = conditions.iter().map(|(name, _)| name.as_str()).filter(|name| name.ends_with('*'));
-        let on_wildcards = on_wildcards.map(|name| Need::new(FORMAT_WILDCARD_CONDITIONS, "conditions", name));
-        // The release of format 3 fails every delivery to an endpoint that has this header.
-        let has_sequence = headers.iter().any(|(name, _)| X_WEBHOOK_SEQUENCE == name.as_str());
-        // It would drop the events.
-        let holds = *on_exhausted == Some(OnExhausted::Hold);
-        // It would not sign with such a secret.
-        let is_foreign =
-            |it: &SigningSecret| it.text.len() > FORMAT_3_SECRET_BYTES_MAX || !Secret::is_standard(&it.text);
-        let has_foreign_secret = secrets.iter().any(is_foreign);
-        let has_timeout = timeout_seconds.is_some();
         Self(vec![
             Setting::new("url", url),
-            Setting::new("events", events).needing(wildcards),
-            Setting::new("conditions", conditions).needing(operators.chain(on_wildcards)),
+            Setting::new("events", events),
+            Setting::new("conditions", conditions),
             Setting::new("description", description),
             Setting::new("lanes", lanes),
-            Setting::new("headers", headers).needs(4, has_sequence, "an own X-Webhook-Sequence"),
-            Setting::new("auth", auth).needing(needs_of_auth(auth.as_ref())),
+            Setting::new("headers", headers),
+            Setting::new("auth", auth),
             Setting::new("client_certificate", client_certificate),
             Setting::new("ed25519", &signing_key.is_some()),
             Setting::new("rate", rate),
             Setting::new("recover", recover),
-            Setting::new("batch", batch).needs(FORMAT_BATCHES, batch.is_some(), "sending batches"),
-            Setting::new("on_exhausted", on_exhausted).needs(FORMAT_HOLDING, holds, OnExhausted::Hold.as_str()),
-            Setting::new("success", success).needs(FORMAT_IMPORTS, success.is_some(), "a rule of the endpoint"),
-            Setting::new("timeout_seconds", timeout_seconds).needs(FORMAT_TIMEOUTS, has_timeout, "an own timeout"),
-            Setting::new("format", format).needs(FORMAT_CHAT, format.is_chat(), format.as_str()),
-            Setting::new("locale", locale).needs(FORMAT_CHAT, locale.is_some(), "a language of messages"),
-            Setting::new("metadata", metadata).needs(FORMAT_METADATA, !metadata.is_empty(), "this setting"),
-            Setting::new("external_id", external_id).needs(FORMAT_IMPORTS, external_id.is_some(), "an external id"),
-            // Its value is not compared, because a rotation has an action of its own in the audit log.
-            Setting::new("secret", &()).needs(
-                FORMAT_IMPORTS,
-                has_foreign_secret,
-                "a secret that is not `whsec_` with base64",
-            ),
+            Setting::new("batch", batch),
+            Setting::new("on_exhausted", on_exhausted),
+            Setting::new("success", success),
+            Setting::new("timeout_seconds", timeout_seconds),
+            Setting::new("format", format),
+            Setting::new("locale", locale),
+            Setting::new("metadata", metadata),
+            Setting::new("external_id", external_id),
         ])
     }
 
@@ -239,48 +195,12 @@ impl Settings {
         let pairs = self.0.iter().zip(&other.0);
         pairs.filter(|(own, other)| own.json != other.json).map(|(own, _)| own.name).collect()
     }
-
-    /// Refuses settings that need a later format than the store has.
-    pub fn require_format(&self, service: &Service) -> Result<(), Problem> {
-        let mut needs = self.0.iter().flat_map(|setting| &setting.needs);
-        needs.try_for_each(|need| service.require_format(need.format, &need.field, &need.what))
-    }
 }
 
 impl Setting {
     fn new(name: &'static str, value: &impl Serialize) -> Self {
-        Self { name, json: serde_json::to_string(value).expect("a configuration is JSON"), needs: Vec::new() }
+        Self { name, json: serde_json::to_string(value).expect("a configuration is JSON") }
     }
-
-    fn needs(self, format: u64, is_used: bool, what: &str) -> Self {
-        let need = is_used.then(|| Need::new(format, self.name, what));
-        self.needing(need)
-    }
-
-    fn needing(mut self, needs: impl IntoIterator<Item = Need>) -> Self {
-        self.needs.extend(needs);
-        self
-    }
-}
-
-impl Need {
-    fn new(format: u64, field: &str, what: &str) -> Self {
-        Self { format, field: field.to_owned(), what: what.to_owned() }
-    }
-}
-
-/// The release of format 3 would send token requests without these.
-fn needs_of_auth(auth: Option<&ReceiverAuth>) -> Vec<Need> {
-    let mut needs = Vec::new();
-    if let Some(ReceiverAuth::OAuth2(client)) = auth {
-        if !client.params.is_empty() {
-            needs.push(Need::new(4, "auth.params", "a further field of the token request"));
-        }
-        if !client.client_auth.is_default() {
-            needs.push(Need::new(4, "auth.client_auth", client.client_auth.as_str()));
-        }
-    }
-    needs
 }
 
 /// Refuses a new success rule if the operator forbids those of endpoints. One from before does not block other changes.

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::rfc3339;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EndpointId, EventType};
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::routing::conditions::Conditions;
 use recadero_core::settings::policy::OnExhausted;

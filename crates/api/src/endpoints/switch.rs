@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use recadero_core::flow::rate_limiter::Rate;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::memory_pressure::borrowing::BORROW_FACTOR;
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::rate_limiter::Rate;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::dropped_events::DroppedEvents;
-use recadero_core::store::hand_over::try_hand_over;
-use recadero_core::store::records::{Endpoint, StatusChange, Switch};
+use recadero_core::store::hand_over::hand_over;
+use recadero_core::store::records::{Endpoint, StatusChange};
 use recadero_core::store::restore::{Restored, count_restorable, restore};
 use recadero_core::store::scans::{Discard, Enabling, Lookup};
 
@@ -39,19 +39,8 @@ pub struct Enabled {
 }
 
 impl Service {
-    /// Enables an endpoint, once its URL is verified. Returns how many events were discarded on request.
-    pub async fn enable_endpoint(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        discard: bool,
-    ) -> Result<u64, Problem> {
-        let backlog = if discard { Backlog::Discard } else { Backlog::Deliver };
-        Ok(self.enable_endpoint_with(workspace, endpoint, backlog).await?.discarded)
-    }
-
     /// Enables an endpoint, once its URL is verified.
-    pub async fn enable_endpoint_with(
+    pub async fn enable_endpoint(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
@@ -86,11 +75,11 @@ impl Service {
         }
         let discard = backlog == Backlog::Discard;
         let time_left = if discard { begin_scan() } else { scan_time_left() };
-        let enabling = self.store.enable_within(workspace, endpoint, discard, time_left).await?;
-        let Enabling { switched, is_pending } = enabling.ok_or_else(Problem::no_endpoint)?;
+        let enabling = self.store.enable(workspace, endpoint, discard, time_left).await?;
+        let Enabling { change, discarded, is_pending } = enabling.ok_or_else(Problem::no_endpoint)?;
         enabled.is_pending = is_pending;
-        enabled.discarded = switched.discarded;
-        if switched.change == StatusChange::Status {
+        enabled.discarded = discarded;
+        if change == StatusChange::Status {
             self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
         } else if enabled.discarded == 0 && enabled.restored == 0 {
             audit::describe_void();
@@ -133,7 +122,7 @@ impl Service {
         }
         // This comes first because it also limits the searches, which read the backlog.
         self.limit_change_rate(workspace)?;
-        let last_seq = match self.store.waiting_seq_within(workspace, endpoint, after, begin_scan()).await? {
+        let last_seq = match self.store.waiting_seq(workspace, endpoint, after, begin_scan()).await? {
             Lookup::Found(seq) => seq,
             Lookup::Unfinished(progress) => {
                 let detail =
@@ -159,7 +148,7 @@ impl Service {
             removed += count;
             self.telemetry.emit(&TelemetryEvent::HandedOver { workspace, endpoint, count });
         };
-        if try_hand_over(&*self.store, workspace, endpoint, last_seq, self.policy.longest_timeout(), count).await? {
+        if hand_over(&*self.store, workspace, endpoint, last_seq, self.policy.longest_timeout(), count).await? {
             self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
         } else if removed == 0 {
             // It may also have been deleted.
@@ -189,9 +178,7 @@ impl Service {
             // It no longer recovers automatically, and stays disabled after a discard.
             Some(_) => {}
         }
-        let switched =
-            self.store.switch(workspace, endpoint, Switch::Disable).await?.ok_or_else(Problem::no_endpoint)?;
-        match switched.change {
+        match self.store.disable(workspace, endpoint).await?.ok_or_else(Problem::no_endpoint)? {
             StatusChange::Nothing => audit::describe_void(),
             StatusChange::Status => {
                 self.telemetry.emit(&TelemetryEvent::Disabled { workspace, endpoint, reason: DisableReason::Manual });

@@ -29,7 +29,7 @@ impl UrlAccess {
     /// For code that shows no URL.
     pub const MASKED: Self = Self { sees_whole: false };
 
-    /// For the library's methods, and for operations that send to the URL or that only writers can use.
+    /// For operations that send to the URL or that only writers can use.
     pub(crate) const WHOLE: Self = Self { sees_whole: true };
 
     /// Whoever can change an endpoint may see its URL.

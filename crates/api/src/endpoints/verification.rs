@@ -46,8 +46,7 @@ impl Service {
         let lane = LaneId { workspace: workspace.clone(), endpoint: endpoint.id.clone(), generation: 0, index: 0 };
         let success = endpoint.config.success_under(&self.policy);
         let (endpoints, begin_by) = (self.unprepared_endpoints(), self.clock.monotonic() + BEGIN_WITHIN);
-        let confirmed =
-            challenge::send_with(endpoints, success, lane, endpoint.clone(), self.clock.unix(), begin_by).await;
+        let confirmed = challenge::send(endpoints, success, lane, endpoint.clone(), self.clock.unix(), begin_by).await;
         confirmed.map_err(|postponed| not_sent(postponed, timeout))?.map_err(|unconfirmed| {
             let Unconfirmed { failure, status, detail, body } = unconfirmed;
             let sentence = format!("the receiver did not return the challenge: {detail}");

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use recadero_core::clock::rfc3339;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::records::{Endpoint, ResendFrom};
 use recadero_core::store::replays::ResendableEvent;

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::{Extension, Json};
-use recadero_core::clock::rfc3339;
+use recadero_core::flow::rate_limiter::{Rate, RateLimiter};
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
-use recadero_core::rate_limiter::{Rate, RateLimiter};
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::event_log::{Delivery, EventQuery, LogCursor, LoggedEvent};
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_ORDERED_LOG};
 use recadero_core::store::journal::Gap;
 use recadero_history::{Cause, Events};
 use serde::Serialize;
@@ -281,7 +280,7 @@ pub async fn list(
     let searched_since_ms = page.next.map_or(kept_since_ms.max(query.period().start), |next| next.at_ms);
     Ok(Json(EventPageView {
         data,
-        next_cursor: page.next.map(|cursor| encode_cursor(&cursor_text(&service, &workspace, cursor))),
+        next_cursor: page.next.map(|cursor| encode_cursor(&cursor_text(&workspace, cursor))),
         has_more,
         stopped_early: page.has_stopped_early,
         incomplete: page.missing.is_incomplete(),
@@ -349,8 +348,8 @@ pub(super) fn sentence_on_gaps(gaps: &[Gap]) -> String {
 }
 
 /// A cursor names its workspace, because it would skip events in the log of another.
-fn cursor_text(service: &Service, workspace: &WorkspaceId, cursor: LogCursor) -> String {
-    if service.store.format() >= FORMAT_ORDERED_LOG { format!("{cursor}@{workspace}") } else { cursor.to_string() }
+fn cursor_text(workspace: &WorkspaceId, cursor: LogCursor) -> String {
+    format!("{cursor}@{workspace}")
 }
 
 fn read_query(service: &Service, workspace: &WorkspaceId, params: &Params) -> Result<EventQuery, Problem> {
@@ -435,7 +434,7 @@ impl Service {
 
     /// Whether the log also gets the events that no endpoint got.
     pub fn keeps_unrouted_events(&self) -> bool {
-        self.has_archive() && self.policy.keeps_unrouted_events() && self.store.format() >= FORMAT_EVENT_LOG
+        self.has_archive() && self.policy.keeps_unrouted_events()
     }
 
     /// Whether a read of payloads is the first of its kind in [`AUDITED_EVERY_SECONDS`].
@@ -454,11 +453,8 @@ impl Service {
         if self.has_archive() {
             return Ok(());
         }
-        let advice = if self.archive.is_some() && self.store.format() < FORMAT_ARCHIVE {
-            "RECADERO_ARCHIVE_URL has no effect until the operator has finished the upgrade with `recadero migrate`"
-        } else {
-            "the operator can turn it on with RECADERO_ARCHIVE_URL"
-        };
-        Err(Problem::new(Code::Conflict, format!("the log of a workspace's events needs an archive; {advice}")))
+        let detail =
+            "the log of a workspace's events needs an archive; the operator can turn it on with RECADERO_ARCHIVE_URL";
+        Err(Problem::new(Code::Conflict, detail))
     }
 }

@@ -9,9 +9,9 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue};
 use axum::{Extension, Json};
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::EventState;
 use recadero_core::store::queue_place::LocatedEvent;
@@ -163,7 +163,7 @@ pub fn visible_headers(
         config.headers.clear();
         config.auth = None;
     }
-    let mut headers = reconstructed_headers::headers_with(signature, endpoint, attempt, event, &config);
+    let mut headers = reconstructed_headers::headers(signature, endpoint, attempt, event, &config);
     headers.extend(policy.user_agent.clone().map(|agent| (axum::http::header::USER_AGENT, agent)));
     let custom = signature.map(|(signature, _)| signature.header().name.clone());
     for signature in [X_WEBHOOK_SIGNATURE, WEBHOOK_SIGNATURE].into_iter().chain(custom) {

@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::parsing::input::typed;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::ephemeral::EphemeralKey;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_REPLAYS_WITHOUT_DISCARDED};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
 use recadero_history::{FurtherBack, ReplayPlan};
@@ -69,8 +68,7 @@ struct FilterFields {
     reason: Option<DropReason>,
     /// Events of this contact.
     contact_id: Option<String>,
-    /// Leave out the events that somebody has skipped or discarded by hand, which have the reason `discarded`. This needs
-    /// storage format 8.
+    /// Leave out the events that somebody has skipped or discarded by hand, which have the reason `discarded`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     exclude_discarded: bool,
 }
@@ -254,12 +252,11 @@ pub async fn create(
     }
     let names_source = request.archive.is_some() || request.missed;
     let mut chosen = None;
-    let further_back;
+    let mut further_back = None;
     if names_source {
         further_back = service.history(&at.workspace).advise(&at.endpoint, &filter).await?;
     } else {
         let plan = service.plan_from_any_source(&at.workspace, &endpoint, &filter).await?;
-        further_back = plan.left_out();
         filter = plan.filter.clone();
         chosen = Some(plan);
     }
@@ -306,10 +303,6 @@ pub async fn cancel(State(service): State<Arc<Service>>, at: EndpointPath) -> Re
 
 impl FilterFields {
     fn into_filter(self, service: &Service) -> Result<ReplayFilter, Problem> {
-        if self.exclude_discarded {
-            let what = "leaving out discarded events";
-            service.require_format(FORMAT_REPLAYS_WITHOUT_DISCARDED, "filter.exclude_discarded", what)?;
-        }
         let time = |field, text: Option<String>| text.map(|text| time::unix_ms(field, &text)).transpose();
         let event_types = self
             .event_types
@@ -330,11 +323,6 @@ impl FilterFields {
 }
 
 impl Service {
-    /// Whether every deliverer can leave out the events that an owner has skipped or discarded.
-    pub fn can_exclude_discarded(&self) -> bool {
-        self.store.format() >= FORMAT_REPLAYS_WITHOUT_DISCARDED
-    }
-
     /// Starts a replay, or returns the one that was already started with the key.
     pub async fn start_replay(
         &self,
@@ -422,18 +410,6 @@ impl Service {
         Ok(self.store.replay(workspace, endpoint).await?)
     }
 
-    /// Returns how many events match a filter, and the highest number of an event that the store can resend. That is 0 for
-    /// the archive.
-    pub async fn count_resendable(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        filter: &ReplayFilter,
-    ) -> Result<(u64, u64), Problem> {
-        let ReplayPlan { events, until, .. } = self.plan_from(workspace, endpoint, filter).await?;
-        Ok((events, until))
-    }
-
     /// Plans a replay from the sources that have its events. Fails if the archive may have more, and cannot be read.
     async fn plan_from_any_source(
         &self,
@@ -461,16 +437,10 @@ impl Service {
         if filter.archived_part().is_some() {
             self.require_archive()?;
         }
-        if filter.missed {
-            self.require_format(FORMAT_EVENT_LOG, "missed", "a replay of missed events")?;
-        }
         Ok(self.history(workspace).plan_from(endpoint, filter).await?)
     }
 
     fn require_archive(&self) -> Result<(), Problem> {
-        if self.archive.is_some() {
-            self.require_format(FORMAT_ARCHIVE, "archive", "the archive")?;
-        }
         let sentence = "this installation has no archive; without it, a replay resends the events that are still kept";
         if self.has_archive() { Ok(()) } else { Err(Problem::with_field(Code::Conflict, "archive", sentence)) }
     }

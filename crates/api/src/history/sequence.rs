@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EventId, EventType};
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::history::PastEvent;
 use serde::Serialize;
 use utoipa::ToSchema;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use recadero_core::clock::{HOUR_MS, rfc3339};
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::process::clock::{HOUR_MS, rfc3339};
 use recadero_core::store::condition_counts::ConditionCounts;
 use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats};
 use serde::Serialize;

@@ -19,18 +19,15 @@ use axum::extract::{FromRequest, Request, State};
 use axum::http::header::CONTENT_ENCODING;
 use axum::http::{HeaderMap, StatusCode};
 use recadero_core::events::event::{
-    Header, PublishedMessage, RejectReason, Rejection, check_ids_of_format_3, decode, reject_invalid_json,
-    reject_non_object,
+    Header, PublishedMessage, RejectReason, Rejection, decode, reject_invalid_json, reject_non_object,
 };
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::events::message::{CONTACT_HEADER, TRACEPARENT_HEADER};
 use recadero_core::events::trace::Traceparent;
 use recadero_core::ids::{EventId, EventType, WorkspaceId};
-use recadero_core::json;
-use recadero_core::json::Field;
-use recadero_core::message::{CONTACT_HEADER, TRACEPARENT_HEADER};
+use recadero_core::json::{self, Field};
+use recadero_core::messaging::publisher::OutgoingMessage;
 use recadero_core::parsing::input::file;
-use recadero_core::publisher::OutgoingMessage;
-use recadero_core::store::format::FORMAT_FOREIGN_IDS;
 use serde::Serialize;
 use utoipa::ToSchema;
 use uuid::Uuid;
@@ -131,8 +128,9 @@ pub async fn publish(
     })?;
     // What is not text has an error of its own, the same as over AMQP.
     let body = match file::text(&body) {
+        Ok(Cow::Borrowed(text)) => body.slice_ref(text.as_bytes()),
         Ok(Cow::Owned(text)) => text.into(),
-        _ => body,
+        Err(_) => body,
     };
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let envelope = Envelope {
@@ -141,26 +139,14 @@ pub async fn publish(
         contact,
         traceparent: text(TRACEPARENT_HEADER),
     };
-    let event_id = service.publish_in(envelope, &service.limiters.published, &workspace, body).await?;
+    let event_id = service.publish(envelope, &service.limiters.published, &workspace, body).await?;
     Ok((StatusCode::ACCEPTED, Json(PublishedEvent { event_id })))
 }
 
 impl Service {
     /// Publishes a body as an event of a workspace, and waits until RabbitMQ has confirmed it. If the body has no id,
-    /// the event gets `id`, or a new one.
-    pub async fn publish(
-        &self,
-        limiter: &PublishLimiter,
-        workspace: &WorkspaceId,
-        body: Bytes,
-        content_encoding: Option<&str>,
-        id: Option<EventId>,
-        traceparent: Option<&str>,
-    ) -> Result<EventId, Problem> {
-        self.publish_in(Envelope { content_encoding, id, contact: None, traceparent }, limiter, workspace, body).await
-    }
-
-    async fn publish_in(
+    /// the event gets the id of the envelope, or a new one.
+    async fn publish(
         &self,
         Envelope { content_encoding, id, contact, traceparent }: Envelope<'_>,
         limiter: &PublishLimiter,
@@ -185,9 +171,6 @@ impl Service {
         let ignored = self.event_types.ignores(&event_type).then(|| EventTypes::new(EventType::parse(&event_type)));
         let types = ignored.as_ref().unwrap_or(&self.event_types);
         let event = decode(&published, types, self.event_bytes_max).map_err(invalid_event)?;
-        if self.store.format() < FORMAT_FOREIGN_IDS {
-            check_ids_of_format_3(&event).map_err(invalid_event)?;
-        }
         limiter.check(self, workspace, &event.event_type).await?;
         // The original body: with the id added, it could be larger than the limit.
         let mut message = OutgoingMessage::event(&self.exchange, workspace, &event.event_type, Some(&event.id), body);

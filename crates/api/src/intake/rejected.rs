@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use recadero_core::message::Message;
-use recadero_core::rejects::{LIST_MAX, ReplayResult, Summary, replay_all};
+use recadero_core::events::message::Message;
+use recadero_core::messaging::rejects::{LIST_MAX, ReplayResult, Summary, replay_all};
 use recadero_core::store::erasure_times::WithoutErased;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;

@@ -1,8 +1,5 @@
 //! Refuses requests that would store what the previous release cannot read, while it may still run.
 
-use recadero_core::settings::policy::OnExhausted;
-use recadero_core::store::format::FORMAT_HOLDING;
-
 use crate::{Code, Problem, Service};
 
 impl Service {
@@ -15,10 +12,5 @@ impl Service {
         let advice = "the operator has to finish the upgrade with `recadero migrate`";
         let sentence = format!("{what} needs storage format {format}, and the store has format {stored}; {advice}");
         Err(Problem::with_field(Code::Conflict, field, sentence))
-    }
-
-    /// The rule that is in force for endpoints without their own.
-    pub fn default_on_exhausted(&self) -> OnExhausted {
-        if self.store.format() >= FORMAT_HOLDING { self.policy.on_exhausted } else { OnExhausted::Drop }
     }
 }

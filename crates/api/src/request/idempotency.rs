@@ -12,8 +12,8 @@ use std::time::Duration;
 use axum::extract::FromRequestParts;
 use axum::http::HeaderName;
 use axum::http::request::Parts;
-use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::process::clock::millis;
 use recadero_core::store::ephemeral::EphemeralKey;
 
 use crate::{Code, Problem, Service};

@@ -84,7 +84,6 @@ pub struct EventPath {
 }
 
 /// The event in the path, at whichever endpoints. The caller has access to its workspace, but it does not have to exist.
-#[doc(hidden)]
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct WorkspaceEventPath {

@@ -1,4 +1,4 @@
-//! Parses the times in requests. [`recadero_core::clock::rfc3339`] formats those in responses.
+//! Parses the times in requests. [`recadero_core::process::clock::rfc3339`] formats those in responses.
 
 use recadero_core::parsing::input::typed;
 use time::OffsetDateTime;

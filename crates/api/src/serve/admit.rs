@@ -18,7 +18,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http_body_util::BodyExt;
-use recadero_core::keyed_permits::{self, Exhausted, KeyedPermits};
+use recadero_core::flow::keyed_permits::{self, Exhausted, KeyedPermits};
 use tokio::time::Instant;
 
 use self::share::{Client, Permit, Shares};
@@ -66,7 +66,7 @@ tokio::task_local! {
     static ADMITTED: Admitted;
 }
 
-/// The time that the current request has left for scans. A call of the library has no limit.
+/// The time that the current request has left for scans. Work outside a request has no limit.
 pub(crate) fn scan_time_left() -> Duration {
     time_left(SCAN_TIME_MAX)
 }

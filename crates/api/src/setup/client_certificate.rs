@@ -1,8 +1,8 @@
 //! The client certificate for an endpoint's receiver, in requests and responses.
 
-use recadero_core::clock::rfc3339;
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::parsing::input::file;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::records::Config;
 use recadero_core::webhook::client_certificate::{CertificateProblem, PEM_CHARS_MAX, check};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -76,7 +76,7 @@ impl CertificateChange {
             }
         }
         // A certificate that was accepted before is no problem of this request, even if it has expired since.
-        let normal = |pem: &str| file::pem(pem.as_bytes()).unwrap_or_default();
+        let normal = |pem: &str| file::pem(pem.as_bytes());
         let (certificate, private_key) = (normal(&certificate), normal(&private_key));
         if let Some(current) =
             current.filter(|it| normal(&it.chain) == certificate && normal(&it.private_key) == private_key)

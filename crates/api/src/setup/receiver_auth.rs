@@ -81,7 +81,7 @@ enum Credentials {
         client_secret: Option<String>,
         #[serde(default, skip_serializing_if = "String::is_empty")]
         scope: String,
-        /// These two also keep their values, because programs that were written without them do not send them.
+        /// These two also keep their values if they are left out.
         #[serde(default, deserialize_with = "patch_or_default", skip_serializing_if = "Option::is_none")]
         params: Option<BTreeMap<String, String>>,
         #[serde(default, deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]

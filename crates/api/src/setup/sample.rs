@@ -8,12 +8,11 @@ use axum::{Extension, Json};
 use bytes::Bytes;
 use recadero_core::attempts::attempt::Postponed;
 use recadero_core::events::event_types::Description;
+use recadero_core::flow::keyed_permits::{Exhausted, Permit};
 use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use recadero_core::keyed_permits::{Exhausted, Permit};
-use recadero_core::store::format::FORMAT_TEST_ROWS;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow};
-use recadero_core::webhook::probe::probe_with;
+use recadero_core::webhook::probe::probe;
 use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -73,7 +72,9 @@ pub async fn send(
     Body(test_event): Body<TestEvent>,
 ) -> Result<Json<AttemptView>, Problem> {
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
-    let (_, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &test_event.event_type, None).await?;
+    let (_, attempt) = service
+        .send_test_event(&at.workspace, &at.endpoint, test_id(Uuid::new_v4()), &test_event.event_type, None)
+        .await?;
     Ok(Json(AttemptView::new(attempt, &endpoint.config, &service.policy, &caller)))
 }
 
@@ -87,19 +88,8 @@ pub struct EditedSample<'a> {
 
 impl Service {
     /// Sends a sample event to an endpoint immediately, and returns the event and the attempt.
+    /// `event_id` comes from [`test_id`].
     pub async fn send_test_event(
-        &self,
-        workspace: &WorkspaceId,
-        id: &EndpointId,
-        event_type: &str,
-        edited: Option<EditedSample<'_>>,
-    ) -> Result<(QueuedEvent, Attempt), Problem> {
-        self.send_test_event_as(workspace, id, test_id(Uuid::new_v4()), event_type, edited).await
-    }
-
-    /// The same with an id that the caller has chosen.
-    #[doc(hidden)]
-    pub async fn send_test_event_as(
         &self,
         workspace: &WorkspaceId,
         id: &EndpointId,
@@ -124,7 +114,7 @@ impl Service {
         let event = sample_event(&description, event_id, edited, self.now_ms());
         let begin_by = self.clock.monotonic() + BEGIN_WITHIN;
         let success = endpoint.config.success_under(&self.policy);
-        let row = probe_with(endpoints, success, lane, endpoint, event.clone(), now, begin_by).await;
+        let row = probe(endpoints, success, lane, endpoint, event.clone(), now, begin_by).await;
         let row = row.map_err(|postponed| not_sent(postponed, self.policy.timeout))?;
         let number = self.log_test_event(workspace, id, &row).await.unwrap_or_default();
         Ok((event, Attempt { number, seq: 0, at_ms: self.now_ms(), next_attempt_ms: None, row }))
@@ -137,15 +127,11 @@ impl Service {
 
     /// Sends a request outside the lanes. The endpoint is prepared for that request only.
     pub(crate) fn unprepared_endpoints(&self) -> PreparedEndpoints {
-        PreparedEndpoints::with_event_types(self.sender.clone(), Arc::new(self.event_types.clone()))
-            .with_policy(&self.policy)
+        PreparedEndpoints::new(self.sender.clone(), Arc::new(self.policy.clone()), Arc::new(self.event_types.clone()))
     }
 
     /// Returns the number of the row, if the log has it. The event was sent, so its result is shown even if the store fails.
     async fn log_test_event(&self, workspace: &WorkspaceId, endpoint: &EndpointId, row: &AttemptRow) -> Option<u64> {
-        if self.store.format() < FORMAT_TEST_ROWS {
-            return None;
-        }
         let recorded = self.store.record_test(workspace, endpoint, row).await;
         recorded
             .inspect_err(|error| tracing::warn!(%workspace, %endpoint, %error, "could not log a test event"))
@@ -180,13 +166,11 @@ fn too_many(exhausted: Exhausted, timeout: Duration) -> Problem {
 }
 
 /// The id of a test event. Each has another, so that receivers do not treat it as a duplicate.
-#[doc(hidden)]
 pub fn test_id(uuid: Uuid) -> EventId {
     EventId::trusted(format!("test-{uuid}"))
 }
 
 /// A sample as an event with this id.
-#[doc(hidden)]
 pub fn sample_event(
     description: &Description,
     id: EventId,

@@ -21,14 +21,13 @@ use recadero_core::webhook::chat_body;
 use recadero_core::webhook::header_names::{
     WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_EVENT_ID, X_WEBHOOK_SIGNATURE,
 };
-use recadero_core::webhook::sign::{Context, Diagnosis, Secret, TOLERANCE, Verdict, diagnose_with};
+use recadero_core::webhook::sign::{Context, Diagnosis, Secret, TOLERANCE, Verdict, diagnose};
 use recadero_history::FRONT;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::document::schemas;
-use crate::library::Api;
 use crate::request::body::Body;
 use crate::request::path::EndpointPath;
 use crate::request::time;
@@ -145,7 +144,7 @@ pub(crate) async fn check_signatures(
     Body(request): Body<ReceivedRequest>,
 ) -> Result<Json<SignatureCheck>, Problem> {
     let headers = request.headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    let headers = signature_headers_with(service.policy.signature.as_deref(), headers);
+    let headers = signature_headers(service.policy.signature.as_deref(), headers);
     let body = match (request.body, request.body_base64) {
         (Some(body), None) => body.into(),
         (None, Some(encoded)) => {
@@ -163,22 +162,8 @@ pub(crate) async fn check_signatures(
     Ok(Json((&diagnosis).into()))
 }
 
-/// The handler of `verify_signatures`, for a router whose state is an [`Api`].
-pub async fn verify(
-    State(api): State<Arc<Api>>,
-    at: EndpointPath,
-    request: Body<ReceivedRequest>,
-) -> Result<Json<SignatureCheck>, Problem> {
-    check_signatures(State(Arc::new(Service::new(&api))), at, request).await
-}
-
 /// The headers that matter for signatures, of names and values that a person may have copied from anywhere.
-pub fn signature_headers<'a>(headers: impl IntoIterator<Item = (&'a str, &'a str)>) -> HeaderMap {
-    signature_headers_with(None, headers)
-}
-
-/// The same with the headers of a custom signature.
-pub fn signature_headers_with<'a>(
+pub fn signature_headers<'a>(
     signature: Option<&CustomSignature>,
     headers: impl IntoIterator<Item = (&'a str, &'a str)>,
 ) -> HeaderMap {
@@ -197,7 +182,7 @@ pub fn signature_headers_with<'a>(
     known.collect()
 }
 
-/// What [`diagnose_with`] needs to know. It is owned, because the search runs on another thread.
+/// What [`diagnose`] needs to know. It is owned, because the search runs on another thread.
 struct Evidence {
     signature: Option<Arc<CustomSignature>>,
     headers: HeaderMap,
@@ -230,7 +215,7 @@ impl Evidence {
                 now: self.received,
                 tolerance: TOLERANCE,
             };
-            let diagnosis = diagnose_with(self.signature.as_deref(), &self.headers, &self.body, &context);
+            let diagnosis = diagnose(self.signature.as_deref(), &self.headers, &self.body, &context);
             (self, diagnosis)
         };
         let stopping = |_| Problem::new(Code::Overloaded, "the service is stopping; try again");

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::{Extension, Json};
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::audit::{ActorKind, AuditAction};
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::audit::AuditRow;
@@ -186,7 +186,6 @@ impl AuditView {
 
 impl Service {
     /// Leaves out what a workspace's own tokens must not see: the entries up to its last deletion, which are an earlier owner's.
-    #[doc(hidden)]
     pub async fn visible_audit_rows(&self, caller: &Caller, mut rows: Vec<AuditRow>) -> Result<Vec<AuditRow>, Problem> {
         let Some(workspace) = caller.workspace() else { return Ok(rows) };
         let Some(oldest) = rows.last().map(|row| row.number) else { return Ok(rows) };

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::store::notice_status::{self, NoticeStatus};
 use recadero_core::store::notice_urls::NoticeUrl;
@@ -157,7 +157,6 @@ impl Service {
     }
 
     /// The secret that signs the notices to a program. The caller makes sure that it is shown only once.
-    #[doc(hidden)]
     pub async fn notice_secret(&self, workspace: &WorkspaceId) -> Result<Option<String>, Problem> {
         let urls = self.store.notice_urls(workspace).await?;
         Ok(urls.get(&Channel::Webhook).map(|target| target.secret.clone()))

@@ -4,7 +4,6 @@ use bytes::Bytes;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::archive::AttemptIndex;
-use recadero_core::store::format::{FORMAT_EVENT_LOG, FORMAT_ORDERED_LOG};
 use recadero_core::store::history::PastEvent;
 use recadero_core::store::journal::Record;
 
@@ -17,12 +16,9 @@ pub fn is_revision(record: &Record) -> bool {
     matches!(record, Record::Routed { is_first_part: false, .. } | Record::Requeued { .. })
 }
 
-/// Adds the entries that a record has in a storage format.
-pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64, format: u64) {
-    if format >= FORMAT_EVENT_LOG {
-        add_indexes(entries, &record, position);
-    }
-    let is_ordered = format >= FORMAT_ORDERED_LOG;
+/// Adds the entries that a record has.
+pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64) {
+    add_indexes(entries, &record, position);
     let end = |workspace: &WorkspaceId, endpoint: &EndpointId, seq: u64, at_ms: u64, end: StoredEnd| {
         Entry::new(Key::ends(workspace, endpoint).number(seq), position, at_ms, to_json(&end))
     };
@@ -30,16 +26,16 @@ pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64, forma
         Record::Routed { workspace, event, is_first_part, recipients, received_ms } => {
             let queued = to_json(&StoredEvent { traceparent: None, received_ms, ..StoredEvent::from(&event) });
             let received = Bytes::from(received_ms.map_or_else(Vec::new, |received_ms| to_json(&received_ms)));
-            if is_ordered && is_first_part {
+            if is_first_part {
                 entries.push(Entry::new(Key::recipients(&workspace), position, event.at_ms, to_json(&recipients)));
-            } else if is_ordered && !event.resend {
+            } else if !event.resend {
                 entries.push(Entry::new(Key::further_parts(&workspace, &event.id), position, event.at_ms, Vec::new()));
             }
             for (endpoint, seq) in recipients {
                 let entry =
                     Entry::new(Key::queued(&workspace, &endpoint).number(seq), position, event.at_ms, queued.clone());
                 let pointer = |start| Entry { value: received.clone(), ..entry.pointer(start) };
-                if is_ordered && let Some(received_ms) = received_ms {
+                if let Some(received_ms) = received_ms {
                     entries.push(pointer(Key::late_by_time(&workspace, received_ms, &event.id)));
                 } else if event.resend {
                     entries.push(pointer(Key::late_of(&workspace, &event.id)));

@@ -150,8 +150,7 @@ pub struct StoredAttempt {
     detail: String,
     #[serde(default, skip_serializing_if = "is_default")]
     remarks: Vec<Remark>,
-    /// In their place, if the release of format 5 lacks one of them: it would refuse the entry. A reader that lacks one
-    /// has only the `detail`.
+    /// Older files have some remarks here instead.
     #[serde(default, skip_serializing_if = "is_default")]
     later_remarks: serde_json::Value,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -171,19 +170,8 @@ pub struct StoredAttempt {
     consequence: Option<String>,
 }
 
-fn is_later_remark(remark: &Remark) -> bool {
-    match remark {
-        Remark::TokenServer(cause) => is_later_remark(cause),
-        remark => matches!(remark, Remark::TunnelRefused { .. }),
-    }
-}
-
 impl From<Attempt> for StoredAttempt {
-    fn from(Attempt { seq, next_attempt_ms, mut row, .. }: Attempt) -> Self {
-        let mut later_remarks = serde_json::Value::Null;
-        if row.remarks.iter().any(is_later_remark) {
-            later_remarks = serde_json::json!(std::mem::take(&mut row.remarks));
-        }
+    fn from(Attempt { seq, next_attempt_ms, row, .. }: Attempt) -> Self {
         Self {
             id: row.event_id,
             event_type: row.event_type,
@@ -202,7 +190,7 @@ impl From<Attempt> for StoredAttempt {
             response_headers: row.response_headers,
             detail: row.detail,
             remarks: row.remarks,
-            later_remarks,
+            later_remarks: serde_json::Value::Null,
             reconnected: row.reconnected,
             connect_times: row.connect_times,
             signed_by: row.signed_by,
@@ -247,13 +235,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_remark_that_the_first_release_with_an_archive_lacks_is_out_of_its_way() {
-        let json = br#"{"id":"e","type":"t","seq":1,"attempt":1,"outcome":"delivered","duration_ms":1,"signed_ms":1,
-            "config_version":1,"later_remarks":["of_a_later_release"]}"#;
-        let mut attempt = from_json::<StoredAttempt>(json).unwrap().into_attempt(1, 1).unwrap();
-        attempt.row.remarks.push(Remark::TunnelRefused { status: 407 });
-        let stored: StoredAttempt = from_json(&to_json(&StoredAttempt::from(attempt.clone()))).unwrap();
-        assert_eq!(stored.remarks, []);
-        assert_eq!(stored.into_attempt(1, 1), Some(attempt));
+    fn remarks_in_the_field_of_older_files_are_read() {
+        let remarks = vec![Remark::TunnelRefused { status: 407 }];
+        let json = serde_json::json!({
+            "id": "e", "type": "t", "seq": 1, "attempt": 1, "outcome": "delivered", "duration_ms": 1, "signed_ms": 1,
+            "config_version": 1, "later_remarks": remarks,
+        });
+        let attempt = from_json::<StoredAttempt>(&to_json(&json)).unwrap().into_attempt(1, 1).unwrap();
+        assert_eq!(attempt.row.remarks, remarks);
     }
 }

@@ -33,7 +33,7 @@ pub async fn select(
     let archive = view.archive;
     let mut routing = archive.parts.store.routing(view.workspace).await?;
     routing.routes.retain(|route| route.endpoint == *endpoint);
-    let routing = RoutingTable::new(routing, &archive.event_types);
+    let routing = RoutingTable::new(routing, &archive.parts.event_types);
     let is_wanted = |queued: &QueuedEvent| {
         let QueuedEvent { id, event_type, contact, body, .. } = queued.clone();
         let event = Event { id, event_type, workspace: view.workspace.clone(), contact, traceparent: None, body };

@@ -11,6 +11,7 @@ use async_trait::async_trait;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential, AwsCredentialProvider};
 use object_store::{ClientConfigKey, CredentialProvider, RetryConfig};
 use recadero_core::parsing::input::file;
+use recadero_core::parsing::input::typed::{clean, unquoted};
 use url::Url;
 
 use super::connector::Connector;
@@ -129,7 +130,7 @@ fn variables(environment: impl IntoIterator<Item = (OsString, OsString)>) -> Res
     for (name, value) in environment {
         if let Some(name) = name.to_str()
             && name.starts_with("AWS_")
-            && !value.is_empty()
+            && !value.as_encoded_bytes().trim_ascii().is_empty()
             && let Ok(key) = name.to_ascii_lowercase().parse()
         {
             known.push((name.to_owned(), key, value));
@@ -139,7 +140,7 @@ fn variables(environment: impl IntoIterator<Item = (OsString, OsString)>) -> Res
     let mut variables = Vec::new();
     for (name, key, value) in known {
         if is_used(key, &keys) {
-            let value = value.into_string().map_err(|_| invalid(&name, "is not UTF-8"))?;
+            let value = value.into_string().map_err(|_| invalid(&name, "is not UTF-8"))?.trim().to_owned();
             check(key, &value).map_err(|problem| invalid(&name, problem))?;
             variables.push(Variable { name, key, value });
         }
@@ -163,6 +164,9 @@ fn check(key: Key, value: &str) -> std::result::Result<(), &'static str> {
     match key {
         Key::Client(ClientConfigKey::ProxyCaCertificate) => Ok(()),
         _ if value.contains(char::is_control) => Err("has a line break or another control character; copy it again"),
+        _ if unquoted(value).is_some() || clean(value) != value => {
+            Err("has quotation marks around it, or an invisible character; remove them")
+        }
         Key::Region | Key::DefaultRegion if !is_name(&value.replace(':', "")) => {
             Err("invalid value: expected a region such as eu-west-1")
         }
@@ -194,10 +198,14 @@ fn is_url(text: &str) -> bool {
 }
 
 fn extra_roots() -> Result<Option<String>> {
-    let Some(path) = std::env::var_os(CA_BUNDLE).filter(|path| !path.is_empty()) else { return Ok(None) };
+    let path = std::env::var(CA_BUNDLE).unwrap_or_default();
+    let path = path.trim();
+    if path.is_empty() {
+        return Ok(None);
+    }
     let unusable = |cause: &dyn std::fmt::Display| invalid(CA_BUNDLE, &format!("cannot use {path:?}: {cause}"));
-    let bytes = std::fs::read(&path).map_err(|error| unusable(&error))?;
-    let pem = file::pem(&bytes).map_err(|error| unusable(&error))?;
+    let bytes = std::fs::read(path).map_err(|error| unusable(&error))?;
+    let pem = file::pem(&bytes);
     recadero_http::roots(Vec::new(), Some(pem.as_bytes())).map_err(|error| unusable(&error.0))?;
     Ok(Some(pem))
 }

@@ -2,8 +2,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use object_store::ObjectStoreExt;
-use recadero_core::clock::Clock;
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::Partition;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{ArchivePolicy, Limits, Policy};
 use recadero_memory::store::MemoryStore;
 
@@ -13,6 +14,8 @@ use crate::{Archive, Error, Parts, Storage};
 
 fn archive() -> Archive {
     Archive::new(Parts {
+        event_types: EventTypes::new([]),
+        plans: Policy::default().plans,
         storage: Storage::in_memory(),
         store: Arc::new(MemoryStore::new(Policy::default(), 1, Clock::system())),
         partitions: 1,

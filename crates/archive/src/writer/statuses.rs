@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::store::journal::JournalStatus;
 use tokio::sync::watch;
 use tokio::time::Instant;

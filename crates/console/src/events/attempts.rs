@@ -18,9 +18,9 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::FailureReason;
-use recadero_core::clock::millis;
 use recadero_core::failures::FailureCause;
 use recadero_core::ids::EventId;
+use recadero_core::process::clock::millis;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 

@@ -133,7 +133,7 @@ async fn list(
     }
     let dropped: Vec<_> = copies.into_iter().map(|copy| copy.event).filter(|event| filter.matches(event)).collect();
     let mut discarded = None;
-    if may_resend && filters.reason.is_none() && service.can_exclude_discarded() {
+    if may_resend && filters.reason.is_none() {
         let events = dropped.iter().filter(|event| matches!(event.dropped, Some((DropReason::Discarded, _)))).count();
         let query = Filters { reason: Some(DropReason::Discarded), ..filters.clone() }.to_url_query("");
         discarded = (events > 0).then(|| ((texts.dropped.show_discarded)(events as u64), query));

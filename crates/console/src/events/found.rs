@@ -214,7 +214,7 @@ impl SearchNotes {
                     Limit::Endpoints { searched, total, .. } => ((texts.search.searched)(searched, total), None),
                     Limit::Contacts(events) => ((own.waiting_left)(events), None),
                     Limit::Backlog(progress) => ((own.not_reached)(progress.left), None),
-                    Limit::Count | Limit::Format { .. } => continue,
+                    Limit::Count => continue,
                 });
             }
         }

@@ -73,15 +73,10 @@ impl SendAgain {
 
     /// The button of a confirmation that adds the events which were skipped or discarded, or leaves them out again. It leads
     /// to another confirmation, because the count changes. The dropped list has a filter for them instead.
-    fn switching_discarded(
-        service: &Service,
-        page: &Page,
-        at: &EndpointPath,
-        form: &FormData,
-    ) -> Result<Option<Self>, Problem> {
+    fn switching_discarded(page: &Page, at: &EndpointPath, form: &FormData) -> Result<Option<Self>, Problem> {
         let mut selection = Selection::of(form)?;
         let is_open = selection.dropped != Some(false) && selection.reason.is_none() && !selection.is_only_recent;
-        if !is_open || !service.can_exclude_discarded() {
+        if !is_open {
             return Ok(None);
         }
         let texts = &page.texts.replay;
@@ -141,7 +136,7 @@ async fn show_question(
     let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
     let related = Related {
         last_replay: ReplayProgress::find(&service, &page, &at).await?,
-        alternative: SendAgain::switching_discarded(&service, &page, &at, &form)?,
+        alternative: SendAgain::switching_discarded(&page, &at, &form)?,
     };
     Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list"), related))
 }
@@ -280,12 +275,9 @@ fn warning(texts: &Texts, plan: &ReplayPlan) -> Option<String> {
     if plan.missing.is_interrupted() {
         sentences.push(texts.replay.only_recent.to_owned());
     }
-    for limit in plan.missing.limits() {
-        sentences.push(match limit {
-            Limit::Format { events, until_ms } => (texts.replay.older_left_out)(events, &Timestamp(until_ms).text()),
-            _ if plan.is_estimate() => texts.replay.estimated.to_owned(),
-            _ => texts.replay.older_uncounted.to_owned(),
-        });
+    if !plan.missing.limits().is_empty() {
+        let sentence = if plan.is_estimate() { texts.replay.estimated } else { texts.replay.older_uncounted };
+        sentences.push(sentence.to_owned());
     }
     let gaps = plan.missing.gaps();
     if let Some((first, last)) = gaps.first().zip(gaps.last()) {

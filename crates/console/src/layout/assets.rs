@@ -11,7 +11,7 @@ use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use recadero_api::Service;
-use recadero_core::sha256;
+use recadero_core::security::sha256;
 
 const HASH_CHARS: usize = 16;
 

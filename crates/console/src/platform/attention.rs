@@ -20,7 +20,7 @@ use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::WorkspaceId;
-use recadero_core::roles::Census;
+use recadero_core::process::roles::Census;
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::ignored_types::IgnoredType;
 use recadero_core::store::records::{Attempt, Endpoint};

@@ -14,7 +14,7 @@ use recadero_api::request::page::{Params, encode_cursor};
 use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::events::event::RejectReason;
 use recadero_core::ids::WorkspaceId;
-use recadero_core::rejects::LIST_MAX;
+use recadero_core::messaging::rejects::LIST_MAX;
 
 use super::workspace_link::WorkspaceLink;
 use crate::access::form::FormData;

@@ -55,7 +55,7 @@ impl AfterLastAttempt {
     pub fn new(texts: &Texts, service: &Service, own: Option<OnExhausted>) -> Self {
         let policy = &service.policy;
         let choice = |(rule, value)| {
-            let is_selected = rule == own.unwrap_or(service.default_on_exhausted());
+            let is_selected = rule == own.unwrap_or(policy.on_exhausted);
             (Rule::new(texts, policy, rule), if is_selected && own.is_none() { "" } else { value }, is_selected)
         };
         Self { title: texts.after_last_attempt.title, choices: RULES.map(choice) }

@@ -47,7 +47,7 @@ async fn help(page: Page, State(service): State<Arc<Service>>) -> Response {
         texts,
         response: (texts.help.response)(&statuses, &duration(policy.timeout)),
         retries: (!waits.is_empty()).then(|| (texts.help.retries)(&waits.join(", "))),
-        after_last_attempt: match service.default_on_exhausted() {
+        after_last_attempt: match policy.on_exhausted {
             OnExhausted::Drop => texts.help.then_dropped,
             OnExhausted::Hold => texts.help.then_held,
         },

@@ -11,7 +11,7 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::endpoints::public_key::public_key;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::setup::verify::signature_headers_with;
+use recadero_api::setup::verify::signature_headers;
 use recadero_api::{Problem, Service};
 use recadero_core::store::records::Endpoint;
 use recadero_core::webhook::sign::{Mistake, Verdict};
@@ -116,10 +116,8 @@ async fn check(
     let text = |name| form.get_all(name).next().unwrap_or_default().replace("\r\n", "\n");
     let (headers, body) = (text("headers"), text("body"));
     let pasted = pasted_headers(&headers);
-    let known = signature_headers_with(
-        service.policy.signature.as_deref(),
-        pasted.iter().map(|(name, value)| (&**name, &**value)),
-    );
+    let known =
+        signature_headers(service.policy.signature.as_deref(), pasted.iter().map(|(name, value)| (&**name, &**value)));
     let results = if known.is_empty() {
         vec![CheckResult { header: None, is_valid: false, text: page.texts.setup.no_headers.to_owned() }]
     } else {

@@ -182,7 +182,7 @@ async fn enable(
         audit::describe_void();
         return Ok(Flash::warning(Delay::of_discard(page.texts, discard).text).redirect(&page, &back));
     }
-    let enabled = match service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await {
+    let enabled = match service.enable_endpoint(&at.workspace, &at.endpoint, backlog).await {
         Err(problem) if problem.code() == Code::UnverifiedUrl => {
             audit::describe_void();
             return Ok(Flash::failure(explain(page.texts, &problem).text).redirect(&page, &back));
@@ -204,7 +204,7 @@ async fn enable(
 
 /// Enables an endpoint whose held event has just been skipped, with the choice that loses least. Returns the message.
 pub async fn after_skip(service: &Service, texts: &Texts, at: &EndpointPath, before: &Endpoint) -> Flash {
-    let result = service.enable_endpoint_with(&at.workspace, &at.endpoint, Backlog::All).await;
+    let result = service.enable_endpoint(&at.workspace, &at.endpoint, Backlog::All).await;
     // The skip has happened, even if enabling has failed or changed nothing.
     audit::describe(|details| {
         let is_enabled = result.is_ok() && !details.is_void;

@@ -66,7 +66,7 @@ impl Missing {
         let is_running = replay.is_some_and(|replay| replay.state == ReplayState::Running);
         if !is_running && may_resend(page, endpoint) {
             let path = format!("{}{}", page.base(), endpoint_path(at));
-            let offer = offer(service, page, endpoint, lost_since_ms);
+            let offer = offer(page, endpoint, lost_since_ms);
             let button = offer.map(|(selection, label)| SendAgain::named(page, &path, &path, selection, label));
             missing.button = button.map(|button| button.following(advice));
         }
@@ -76,22 +76,14 @@ impl Missing {
 
 /// What the button selects, and its label. Lost and dropped events go together, which keeps their order. Only the archive can
 /// count the lost ones that are still missing, so that is left to the confirmation.
-fn offer(
-    service: &Service,
-    page: &Page,
-    endpoint: &Endpoint,
-    lost_since_ms: Option<u64>,
-) -> Option<(Selection, String)> {
+fn offer(page: &Page, endpoint: &Endpoint, lost_since_ms: Option<u64>) -> Option<(Selection, String)> {
     let texts = &page.texts.replay;
     let dropped = &endpoint.dropped;
     let since =
         |since_ms| Selection { since_ms: Some(since_ms), is_only_recent: false, ..Selection::of_dropped_list() };
     match (lost_since_ms, dropped.missed()) {
         (None, 0) => None,
-        (None, missed) => {
-            let events = if service.can_exclude_discarded() { missed } else { dropped.events };
-            Some((Selection::of_dropped_list(), (texts.counted)(events)))
-        }
+        (None, missed) => Some((Selection::of_dropped_list(), (texts.counted)(missed))),
         (Some(since_ms), 0) => Some((since(since_ms), texts.lost.to_owned())),
         (Some(since_ms), _) => {
             Some((since(since_ms.min(dropped.oldest_ms.unwrap_or(since_ms))), texts.lost_and_dropped.to_owned()))

@@ -13,7 +13,7 @@ use recadero_api::endpoints::update::Patch;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Caller, Problem, Service};
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::remedies::{Obstacle, Remedy};
 
 use super::questions::endpoint_path;

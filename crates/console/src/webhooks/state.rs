@@ -10,9 +10,9 @@ use askama::filters::HtmlSafe;
 use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::names;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::store::records::{Consequence, Endpoint};
 

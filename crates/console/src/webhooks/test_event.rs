@@ -22,8 +22,8 @@ use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::events::chat_message::{ChatEvent, ChatMessage, Occasion};
 use recadero_core::ids::{EventId, EventType};
+use recadero_core::security::sha256;
 use recadero_core::settings::subscription::is_subscribed;
-use recadero_core::sha256;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use recadero_history::Filter;
@@ -177,7 +177,9 @@ async fn send(
             Shown::Refusal(problem.status(), Flash::failure(explain(page.texts, &problem).text))
         })
     } else {
-        let (event, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &draft.event_type, None).await?;
+        let (event, attempt) = service
+            .send_test_event(&at.workspace, &at.endpoint, test_id(Uuid::new_v4()), &draft.event_type, None)
+            .await?;
         // A test that is not in the log has no number.
         if attempt.number > 0 {
             return Ok(redirect_to_result(&service, &page, &at, &endpoint, &attempt, form.get("from")).await);
@@ -205,8 +207,7 @@ async fn send_edited(service: &Service, texts: &Texts, at: &EndpointPath, draft:
         let event = rebuild(service, &attempt, edited);
         return Ok(Shown::Test { attempt: Box::new(attempt), event, answers_form: true });
     }
-    let (event, attempt) =
-        service.send_test_event_as(&at.workspace, &at.endpoint, id, &draft.event_type, edited).await?;
+    let (event, attempt) = service.send_test_event(&at.workspace, &at.endpoint, id, &draft.event_type, edited).await?;
     Ok(Shown::Test { attempt: Box::new(attempt), event: Some(event), answers_form: true })
 }
 

@@ -6,7 +6,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_core::clock::rfc3339;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats};
 
 use self::scale::Scale;

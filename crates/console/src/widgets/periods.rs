@@ -2,7 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_core::clock::{HOUR_MS, rfc3339};
+use recadero_core::process::clock::{HOUR_MS, rfc3339};
 use url::form_urlencoded;
 
 use crate::layout::page::Page;

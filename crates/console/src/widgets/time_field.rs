@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use recadero_api::request::time;
 use recadero_api::{Code, Problem, ProblemReason};
-use recadero_core::clock::{HOUR_MS, rfc3339};
+use recadero_core::process::clock::{HOUR_MS, rfc3339};
 
 use crate::layout::problem;
 

@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use askama::filters::{HtmlSafe, Safe};
-use recadero_core::clock::rfc3339;
+use recadero_core::process::clock::rfc3339;
 pub use recadero_texts::short_duration as duration;
 
 /// A point in time in Unix milliseconds, shown to the second.

@@ -14,8 +14,8 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::workspace::audit_log::AuditFilter;
 use recadero_api::{Caller, Problem, Service};
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::audit::{ActorKind, AuditAction};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AuditRow};
 

@@ -7,7 +7,6 @@ use crate::settings::body_format::BodyFormat;
 
 /// An attempt's request and its answer, as far as the log has them.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Exchange<'a> {
     /// Empty if it is not known.
     pub url: &'a str,

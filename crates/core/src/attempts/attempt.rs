@@ -44,7 +44,6 @@ impl fmt::Display for FailureReason {
 
 /// The result of one POST request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum AttemptResult {
     /// A status line arrived within the time limit.
     Response {
@@ -97,17 +96,13 @@ pub struct Transport {
     /// How long it took to open a new connection.
     pub connect_times: ConnectTimes,
     /// The cause of the failure, if any, and the notes, as types.
-    #[doc(hidden)]
     pub remarks: Vec<Remark>,
     /// How far a new connection got.
-    #[doc(hidden)]
     pub reach: Reach,
     /// How long the failed attempt has waited for probes after its end.
-    #[doc(hidden)]
     pub probe_time: Duration,
 }
 
-#[doc(hidden)]
 impl Transport {
     /// Adds a note.
     pub fn note(&mut self, remark: Remark) {
@@ -125,7 +120,6 @@ impl Transport {
 
 /// A finished attempt.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct FinishedAttempt {
     pub result: AttemptResult,
     /// What happened to the connection.
@@ -157,7 +151,6 @@ impl FinishedAttempt {
     }
 
     /// An attempt that failed before it had a connection.
-    #[doc(hidden)]
     pub fn failed(reason: FailureReason, cause: Remark, duration: Duration) -> Self {
         let mut transport = Transport::default();
         let result = transport.fail(reason, cause);

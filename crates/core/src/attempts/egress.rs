@@ -120,7 +120,6 @@ impl Cause {
 
 /// Where and how the way to a host has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the types say it")]
 pub struct Fault {
     pub stage: Stage,
     pub cause: Cause,

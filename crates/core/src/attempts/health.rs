@@ -93,7 +93,6 @@ pub fn failure_scope(outcome: Outcome, status: Option<u16>, gone: GoneRule) -> F
 }
 
 /// The same for an endpoint with a format. Chat services answer 404 when a channel or its URL was deleted.
-#[doc(hidden)]
 pub fn failure_scope_in(format: BodyFormat, outcome: Outcome, status: Option<u16>, gone: GoneRule) -> FailureScope {
     let is_deleted = format.is_chat() && status == Some(404);
     failure_scope(outcome, if is_deleted { Some(410) } else { status }, gone)

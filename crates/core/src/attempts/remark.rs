@@ -19,7 +19,6 @@ pub const TOKEN_SERVER: &str = "token server: ";
 /// One remark. A `String` in it has the words of a library, the operating system or a server, and never a secret.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the texts say it")]
 pub enum Remark {
     #[error("timed out")]
     TimedOut,
@@ -112,7 +111,6 @@ pub enum Address {
 /// Why an address did not connect.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the texts say it")]
 pub enum DialFailure {
     #[error("no answer")]
     NoAnswer,

@@ -66,7 +66,6 @@ pub struct SignatureDescription {
 /// The hash of an HMAC.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum Hash {
     Sha1,
     #[default]

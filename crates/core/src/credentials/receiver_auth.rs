@@ -33,7 +33,6 @@ pub enum ReceiverAuth {
 
 /// A client of a token server, which gets access tokens with its own credentials (RFC 6749, section 4.4).
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct OAuth2Client {
     /// The URL of the token server.
     pub token_url: String,

@@ -59,7 +59,6 @@ pub struct SigningKey {
 
 /// The secrets that signed an attempt: a range of secret numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct SignedBy {
     /// The oldest secret, which signed `X-Webhook-Signature`.
     pub oldest: u32,

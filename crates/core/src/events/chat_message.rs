@@ -30,7 +30,6 @@ pub struct ChatMessage {
 
 /// The event that a message tells of.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct ChatEvent<'a> {
     pub workspace: &'a str,
     pub event_type: &'a str,

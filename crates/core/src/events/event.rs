@@ -69,7 +69,6 @@ pub enum Header<'a> {
 
 /// A valid event, as it is stored and delivered.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Event {
     /// The event's id, chosen by the publisher.
     pub id: EventId,
@@ -196,18 +195,6 @@ pub fn check_not_ignored(event_type: &str, types: &EventTypes) -> Result<(), Rej
     if types.ignores(event_type) { Err(reject_unknown_type(event_type, types)) } else { Ok(()) }
 }
 
-/// Refuses the ids that the previous release does not know, for as long as it may share the store.
-pub fn check_ids_of_format_3(event: &Event) -> Result<(), Rejection> {
-    const ADVICE: &str = "needs storage format 4; the operator has to finish the upgrade with `recadero migrate`";
-    if event.workspace.has_punctuation() {
-        return Err(RejectReason::InvalidWorkspaceId.with_detail(format!("a workspace id with : @ | + or = {ADVICE}")));
-    }
-    if event.id.as_str().contains('.') {
-        return Err(RejectReason::InvalidEventId.with_detail(format!("an event id with a dot {ADVICE}")));
-    }
-    Ok(())
-}
-
 /// The rejection for a type that is not accepted.
 pub fn reject_unknown_type(event_type: &str, types: &EventTypes) -> Rejection {
     let detail = format!("this installation does not accept the event type {}", quoted(event_type));
@@ -242,13 +229,10 @@ pub fn reject_invalid_json(error: JsonError, content_encoding: Option<&str>) -> 
     let is_one_of = |known: &[&str], text: &str| known.iter().any(|known| known.eq_ignore_ascii_case(text));
     let declared = content_encoding.map(str::trim).filter(|text| !is_one_of(&PLAIN, text));
     let cause = match (declared, error.kind) {
-        (Some(encoding), ErrorKind::Compressed(_)) => {
-            format!("content_encoding is {}; publish the body uncompressed", quoted_unless_word(encoding))
-        }
         (Some(encoding), kind) if is_one_of(&COMPRESSIONS, encoding) && !matches!(kind, ErrorKind::Empty) => {
             format!("content_encoding is {}; publish the body uncompressed ({error})", quoted_unless_word(encoding))
         }
-        (Some(encoding), kind) if kind.is_encoding() => {
+        (Some(encoding), ErrorKind::InvalidUtf8(_)) => {
             format!("content_encoding is {}; publish the body as plain UTF-8 ({error})", quoted_unless_word(encoding))
         }
         _ => error.to_string(),

@@ -31,7 +31,6 @@ use crate::ids::{EventId, EventType};
 
 /// What is known about an event type.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Description {
     pub event_type: EventType,
     /// The names for people.
@@ -51,7 +50,6 @@ pub struct Description {
 
 /// A text in the languages of the console.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Translations {
     pub en: String,
     pub es: String,
@@ -89,7 +87,6 @@ impl Description {
     }
 
     /// Whether the sample has the two fields that Recadero adds to its own events, but not to the payload of a source.
-    #[doc(hidden)]
     pub fn has_type_and_id(&self) -> bool {
         #[derive(Deserialize)]
         struct Added {
@@ -101,7 +98,6 @@ impl Description {
     }
 
     /// The schema as an object.
-    #[doc(hidden)]
     pub fn parsed_schema(&self) -> Option<Cow<'_, Value>> {
         match self.schema.as_ref()? {
             Value::String(json) => serde_json::from_str(json).ok().map(Cow::Owned),
@@ -236,21 +232,18 @@ impl EventTypes {
     }
 
     /// Sets the operator's messages for chat channels.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_messages(self, messages: BTreeMap<String, Translations>) -> Self {
         Self { messages: Arc::new(messages), ..self }
     }
 
     /// Sets the links that types have of their own.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_links(self, links: BTreeMap<String, LinkTemplate>) -> Self {
         Self { links: Arc::new(links), ..self }
     }
 
     /// Sets the link of all other types.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_default_link(self, link: Option<LinkTemplate>) -> Self {
         Self { default_link: link.map(Arc::new), ..self }

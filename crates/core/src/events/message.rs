@@ -51,7 +51,6 @@ pub struct Tag(pub u64);
 
 /// A message from a queue.
 #[derive(Clone, PartialEq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Message {
     /// Identifies the message within its subscription.
     pub tag: Tag,
@@ -66,12 +65,8 @@ pub struct Message {
 
 impl Message {
     /// Validates the message and converts it to an event. `max_bytes` is `RECADERO_MAX_EVENT_BYTES`.
-    pub fn decode(&self, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
-        self.decode_with(Sources::none(), types, max_bytes)
-    }
-
-    /// Like [`Message::decode`]. A message of one of these sources is mapped.
-    pub fn decode_with(&self, sources: &Sources, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
+    /// A message of one of these sources is mapped.
+    pub fn decode(&self, sources: &Sources, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
         if let Header::Text(cause) = self.header(UNREADABLE_HEADER) {
             return Err(RejectReason::InvalidProperties.with_detail(cause));
         }

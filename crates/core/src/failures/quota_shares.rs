@@ -6,8 +6,8 @@ use std::cmp::Reverse;
 
 use super::recent_failures;
 use crate::attempts::attempt::Outcome;
-use crate::clock::millis;
 use crate::ids::{EndpointId, WorkspaceId};
+use crate::process::clock::millis;
 use crate::reporting::notice::DisableReason;
 use crate::settings::policy::{Policy, QuotaScope};
 use crate::store::records::{Attempt, Endpoint};

@@ -1,7 +1,4 @@
 //! Errors of the JSON parser, written for publishers: the cause, and the byte at which it appears.
-//!
-//! Publishers that send compressed data, UTF-16 or literals of another language could not find the cause from
-//! "expected a value". Such mistakes are recognised by their first bytes, and the error names them.
 
 use std::fmt;
 
@@ -23,24 +20,9 @@ pub enum ErrorKind {
     /// There is only whitespace.
     #[error("it is nothing but whitespace")]
     Blank,
-    /// The body begins with the byte order mark of UTF-8.
-    #[error("it begins with a byte order mark (bytes EF BB BF); publish UTF-8 without one")]
-    ByteOrderMark,
-    /// The body begins like a known compression format.
-    #[error("it begins like {0}; publish the body uncompressed")]
-    Compressed(&'static str),
-    /// The body begins with a byte order mark of UTF-16 or UTF-32, or one of its first two bytes is zero.
-    #[error("UTF-16 or UTF-32 instead of UTF-8")]
-    WideCharacters,
     /// A byte is not valid UTF-8.
     #[error("invalid UTF-8 (byte {0:02X})")]
     InvalidUtf8(u8),
-    /// A surrogate is encoded like a character, in three bytes.
-    #[error("a surrogate encoded as three bytes (CESU-8 instead of UTF-8)")]
-    EncodedSurrogate,
-    /// The document ends inside a multi-byte character.
-    #[error("the body is cut off inside a character")]
-    TruncatedCharacter,
     /// The document ends before its value does.
     #[error("the body is cut off")]
     Truncated,
@@ -88,14 +70,9 @@ impl ErrorKind {
         JsonError { kind: self, at }
     }
 
-    /// Whether the body is not UTF-8.
-    pub fn is_encoding(self) -> bool {
-        matches!(self, Self::WideCharacters | Self::InvalidUtf8(_) | Self::EncodedSurrogate | Self::TruncatedCharacter)
-    }
-
     /// Whether the error is about the whole body, so that an offset would not help.
     fn concerns_whole_body(self) -> bool {
-        matches!(self, Self::Empty | Self::Blank | Self::ByteOrderMark | Self::Compressed(_))
+        matches!(self, Self::Empty | Self::Blank)
     }
 }
 
@@ -107,30 +84,11 @@ impl fmt::Display for JsonError {
 }
 
 /// Decodes a body as UTF-8.
-///
-/// # Errors
-///
-/// If the first bytes reveal another encoding or a compression format, the error names it.
 pub(super) fn decode(body: &[u8]) -> Result<&str, JsonError> {
-    match body {
-        [] => return Err(ErrorKind::Empty.at(0)),
-        [0xef, 0xbb, 0xbf, ..] => return Err(ErrorKind::ByteOrderMark.at(0)),
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, _, ..] => return Err(ErrorKind::WideCharacters.at(0)),
-        [_, 0, ..] => return Err(ErrorKind::WideCharacters.at(1)),
-        [0x1f, 0x8b, ..] => return Err(ErrorKind::Compressed("gzip (bytes 1F 8B)").at(0)),
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => return Err(ErrorKind::Compressed("zstd (bytes 28 B5 2F FD)").at(0)),
-        [0x78, 0x01 | 0x5e | 0x9c | 0xda, ..] => return Err(ErrorKind::Compressed("zlib (byte 78)").at(0)),
-        _ => {}
+    if body.is_empty() {
+        return Err(ErrorKind::Empty.at(0));
     }
-    std::str::from_utf8(body).map_err(|error| {
-        let at = error.valid_up_to();
-        let kind = match (error.error_len(), &body[at..]) {
-            (None, _) => ErrorKind::TruncatedCharacter,
-            (_, [0xed, 0xa0..=0xbf, ..]) => ErrorKind::EncodedSurrogate,
-            (_, invalid) => ErrorKind::InvalidUtf8(invalid[0]),
-        };
-        kind.at(at)
-    })
+    std::str::from_utf8(body).map_err(|error| ErrorKind::InvalidUtf8(body[error.valid_up_to()]).at(error.valid_up_to()))
 }
 
 /// Recognises syntax that is common in JavaScript, Python or configuration files but not allowed in JSON. `expected` is

@@ -12,7 +12,7 @@
 //! so each lane may repeat one request. Event ids and the oldest audit entries are forgotten early.
 //!
 //! Rejected: a check in the heartbeat, because maintenance could expire events before the next one. Also rejected: a
-//! corrected time for all scripts, which would cost every append and commit, and which older releases would not use.
+//! corrected time for all scripts, which would cost every append and commit.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -55,7 +55,6 @@ impl WaitLimits {
 
 /// The store's time, as read between two monotonic times.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct ClockReading {
     pub store_ms: u64,
     pub asked_at: Duration,

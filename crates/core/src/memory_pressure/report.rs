@@ -79,7 +79,6 @@ impl Sum for Footprint {
 
 /// The memory of an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct EndpointMemory {
     pub workspace: WorkspaceId,
     pub endpoint: EndpointId,
@@ -143,7 +142,6 @@ pub struct NodeMemory {
 
 impl NodeMemory {
     /// Its first partition, which identifies it among the nodes.
-    #[doc(hidden)]
     pub fn first_partition(&self) -> Partition {
         self.partitions.first().map_or(Partition(0), |(first, _)| *first)
     }

@@ -24,19 +24,15 @@ pub trait Broker: Send + Sync {
     async fn prepare(&self) -> Result<(), BrokerError>;
 
     /// Subscribes to a queue. The subscription holds at most `prefetch` unacknowledged messages.
-    async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError>;
-
-    /// Subscribes with a priority above that of [`Self::subscribe`]. The broker hands the queue to the subscription with the
-    /// highest priority, once the active one has no unacknowledged message. The default ignores the priority.
-    #[doc(hidden)]
-    async fn subscribe_with_priority(
+    ///
+    /// A broker that knows priorities hands the queue to the subscription with the highest one, once the active subscription
+    /// has no unacknowledged message. `None` is the lowest.
+    async fn subscribe(
         &self,
         queue: usize,
         prefetch: u16,
-        _priority: NonZeroU16,
-    ) -> Result<Box<dyn Subscription>, BrokerError> {
-        self.subscribe(queue, prefetch).await
-    }
+        priority: Option<NonZeroU16>,
+    ) -> Result<Box<dyn Subscription>, BrokerError>;
 
     /// Publishes messages to [`REJECTED`](crate::messaging::rejects::REJECTED) and waits until all are confirmed. After an error, any of them may have been
     /// published.

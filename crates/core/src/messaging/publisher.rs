@@ -10,8 +10,6 @@ use crate::ids::{EventId, EventType, WorkspaceId};
 pub const DEFAULT_EXCHANGE: &str = "recadero.events";
 /// The topic exchange for notices.
 pub const OUTCOMES: &str = "recadero.outcomes";
-/// Maximum length of a routing key in AMQP 0-9-1, in bytes.
-pub const ROUTING_KEY_BYTES_MAX: usize = 255;
 /// AMQP's delivery mode for messages that survive a restart of the broker.
 pub const PERSISTENT: u8 = 2;
 
@@ -28,10 +26,9 @@ pub trait Publisher: Send + Sync {
 
 /// A message to publish.
 #[derive(Clone, PartialEq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct OutgoingMessage {
     pub exchange: String,
-    /// The routing key, of at most [`ROUTING_KEY_BYTES_MAX`] bytes.
+    /// The routing key, of at most 255 bytes.
     pub routing_key: String,
     /// The properties, including headers.
     pub properties: Properties,

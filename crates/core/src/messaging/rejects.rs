@@ -129,8 +129,6 @@ pub type Summarize<'a> = &'a (dyn Fn(&Message) -> Summary + Sync);
 
 /// What a listing shows of a rejected message. Its size is bounded.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Summary {
     /// See [`id`].
     pub id: String,
@@ -147,7 +145,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Summarizes a message. `inferred` is the result of [`infer_rejection`], if the caller knows the rules.
+    /// Summarizes a message. `inferred` is why it would be rejected, if the caller knows the rules.
     pub fn of(message: &Message, sources: &Sources, inferred: Option<Rejection>) -> Self {
         let received = as_received(message, sources);
         let workspace = if sources.of(&received).is_some() {
@@ -176,7 +174,7 @@ impl Summary {
 
     /// Summarizes a message by the rules of an installation. They tell the reason of a message that has no header for it.
     pub fn by_rules(message: &Message, sources: &Sources, types: &EventTypes, event_bytes_max: usize) -> Self {
-        Self::of(message, sources, infer_with(&as_received(message, sources), sources, types, event_bytes_max))
+        Self::of(message, sources, infer_rejection(&as_received(message, sources), sources, types, event_bytes_max))
     }
 
     /// Replaces all that can quote the message's content.
@@ -302,13 +300,13 @@ fn recorded_detail(message: &Message) -> &str {
     }
 }
 
-/// Determines the reason for a message that RabbitMQ dead-lettered on behalf of a router, which has no header for it.
-pub fn infer_rejection(message: &Message, types: &EventTypes, event_bytes_max: usize) -> Option<Rejection> {
-    infer_with(message, Sources::none(), types, event_bytes_max)
-}
-
-fn infer_with(message: &Message, sources: &Sources, types: &EventTypes, event_bytes_max: usize) -> Option<Rejection> {
-    is_dead_lettered(message).then(|| match message.decode_with(sources, types, event_bytes_max) {
+fn infer_rejection(
+    message: &Message,
+    sources: &Sources,
+    types: &EventTypes,
+    event_bytes_max: usize,
+) -> Option<Rejection> {
+    is_dead_lettered(message).then(|| match message.decode(sources, types, event_bytes_max) {
         Err(rejection) => rejection,
         Ok(_) => RejectReason::StoreError
             .with_detail("the store refused the event, or knew its id with other content; the log has the reason"),

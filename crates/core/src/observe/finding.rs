@@ -22,7 +22,6 @@ names! {
 
 /// One line: what was found and, unless it is as it should be, what to do. It never contains a secret.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Finding {
     pub severity: Severity,
     /// What was checked, such as `redis`.

@@ -50,7 +50,6 @@ impl StoreError {
 
 /// A part of the store that can fail by itself.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum StorePart {
     Partition(Partition),
     Workspace(WorkspaceId),

@@ -70,7 +70,6 @@ names! {
 names! {
     /// The pool of an attempt's permit. Labels `recadero_deliveries_inflight`.
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-    #[allow(missing_docs, reason = "the names say it")]
     pub enum InflightPool {
         Healthy = "healthy",
         Suspect = "suspect",
@@ -82,7 +81,6 @@ names! {
 names! {
     /// A kind of work on the archive. Labels `recadero_archive_errors_total`.
     #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-    #[non_exhaustive]
     pub enum ArchiveWork {
         /// Storing new records.
         Write = "write",
@@ -96,7 +94,6 @@ names! {
 
 /// Something that happened, or the current value of a gauge.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum TelemetryEvent<'a> {
     /// A valid event from RabbitMQ was acknowledged, whether or not an endpoint receives it. An event that is
     /// redelivered because it could not be acknowledged counts once.
@@ -132,7 +129,6 @@ pub enum TelemetryEvent<'a> {
     /// No endpoint wants an event.
     Unmatched { workspace: &'a WorkspaceId, event_id: &'a EventId, traceparent: Option<&'a str> },
     /// Such an event is not archived either, because its workspace is deleted.
-    #[doc(hidden)]
     OfDeletedWorkspace { event: &'a Event },
     /// A message was acknowledged and discarded, because its type is unknown and such types are ignored.
     Ignored {
@@ -213,10 +209,8 @@ pub enum TelemetryEvent<'a> {
     /// An event returned to its lane without an attempt, because this process lacked a resource.
     Postponed { lane: &'a LaneId, event_id: &'a EventId, traceparent: Option<&'a str>, shortage: Shortage },
     /// The outages of this deliverer's egress. Empty once they have ended.
-    #[doc(hidden)]
     EgressOutages { faults: &'a [Fault] },
     /// A poll of all partitions has skipped this many, because they are damaged or their node is down.
-    #[doc(hidden)]
     PartitionsPolled { failed: usize },
     /// A waiting event left its lane without an attempt.
     Skipped {
@@ -304,7 +298,6 @@ pub enum TelemetryEvent<'a> {
         loss: Option<(Partition, &'static str)>,
     },
     /// A failover or a crash has undone the last writes, of about so many seconds.
-    #[doc(hidden)]
     WritesLost { seconds: u64, jumping_partitions: usize },
     /// The processes that use the store, as a heartbeat has found them.
     Census { census: Census },
@@ -380,12 +373,10 @@ pub enum TelemetryEvent<'a> {
         full_in: Duration,
     },
     /// The memory that backlogs take beyond their plain limits, in the whole store.
-    #[doc(hidden)]
     MemoryBorrowed { bytes: u64 },
     /// History was deleted to free memory.
     HistoryCut { rows: u64, payloads: u64 },
     /// Events were deleted from dropped lists that were full.
-    #[doc(hidden)]
     DroppedOverflowed { count: u64 },
     /// Events were deleted from the dropped list of an endpoint to free memory.
     DroppedEvicted { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, count: u64 },
@@ -404,7 +395,6 @@ pub enum TelemetryEvent<'a> {
     /// Work on the archive has failed. It is tried again, unless it is a read for a request.
     ArchiveFailed { work: ArchiveWork, detail: &'a str },
     /// Whether the archive is another store's or missing, and how many of its files this process knows to be damaged.
-    #[doc(hidden)]
     ArchiveState { is_refused: bool, damaged_files: usize },
     /// The store responded to an operation.
     StoreOperation { operation: StoreOperation, duration: Duration },

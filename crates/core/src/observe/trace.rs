@@ -57,7 +57,6 @@ pub struct StartedSpan {
 
 /// The properties of an event that its spans contain.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct EventAttributes<'a> {
     pub workspace: &'a WorkspaceId,
     pub id: &'a EventId,
@@ -75,7 +74,6 @@ impl<'a> From<&'a Event> for EventAttributes<'a> {
 
 /// The properties of an attempt that its span contains.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct AttemptAttributes<'a> {
     pub lane: &'a LaneId,
     pub event: EventAttributes<'a>,

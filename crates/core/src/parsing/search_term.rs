@@ -49,7 +49,6 @@ impl SearchTerm {
     }
 
     /// Like [`SearchTerm::new`], but the words can be in different values, and accents do not count.
-    #[doc(hidden)]
     pub fn keywords(text: &str) -> Option<Self> {
         Some(Self { wanted: Wanted::Keywords(Keywords::new(trimmed(text)?)) })
     }
@@ -60,7 +59,6 @@ impl SearchTerm {
     }
 
     /// Like [`SearchTerm::is_in`], with a buffer that serves for many payloads.
-    #[doc(hidden)]
     pub fn is_in_using(&self, payload: &[u8], buffer: &mut String) -> bool {
         let Ok(json) = str::from_utf8(payload) else { return false };
         match &self.wanted {

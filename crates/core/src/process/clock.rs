@@ -124,7 +124,6 @@ pub const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// A unit in which durations are shown.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum TimeUnit {
     Millisecond,
     Second,
@@ -153,7 +152,6 @@ pub fn rfc3339(unix_ms: u64) -> String {
 }
 
 /// A time of so many seconds, in whole minutes from two minutes on, and in whole hours from two hours on.
-#[doc(hidden)]
 pub fn rounded_up(seconds: u64) -> Duration {
     let unit = match seconds {
         ..120 => 1,

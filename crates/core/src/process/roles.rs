@@ -7,7 +7,6 @@ names! {
     ///
     /// `RECADERO_ROLES` lists the names.
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-    #[allow(missing_docs, reason = "the fields of `Roles` describe them")]
     pub enum Role {
         Router = "router",
         Deliverer = "deliverer",
@@ -32,20 +31,17 @@ pub struct Roles {
 
 impl Roles {
     /// The roles that are selected.
-    #[doc(hidden)]
     pub fn select(is_selected: impl Fn(Role) -> bool) -> Self {
         let [router, deliverer, api, notifier] = Role::ALL.map(is_selected);
         Self { router, deliverer, api, notifier }
     }
 
     /// The inverse of [`Self::name`]. Unknown words are ignored.
-    #[doc(hidden)]
     pub fn from_name(name: &str) -> Self {
         Self::select(|role| name.split('+').any(|word| word == role.as_str()))
     }
 
     /// Whether a role is among these.
-    #[doc(hidden)]
     pub fn has(self, role: Role) -> bool {
         match role {
             Role::Router => self.router,
@@ -63,13 +59,12 @@ impl Roles {
 
 /// The processes that have one role.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct Performers {
     /// Those that say that it works.
     pub working: u32,
     /// Those that say that it does not.
     pub failing: u32,
-    /// Those of an earlier release, which do not say.
+    /// Those that do not say.
     pub unknown: u32,
 }
 

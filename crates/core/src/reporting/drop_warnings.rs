@@ -39,7 +39,6 @@ impl DropWarnings {
     }
 
     /// Whether the owner was warned of a drop at this time.
-    #[doc(hidden)]
     pub fn has_warned_at(&self, at_ms: u64) -> bool {
         self.warned_ms == Some(at_ms)
     }

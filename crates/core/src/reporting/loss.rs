@@ -35,7 +35,6 @@ pub struct Loss {
 
 /// An event at the moment of its loss, with the state of its endpoint.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct LostEvent {
     pub seq: u64,
     pub queued_ms: u64,

@@ -199,11 +199,6 @@ impl Notice {
         }
     }
 
-    /// Whether this is the warning that a client certificate expires soon.
-    pub fn is_about_certificate(&self) -> bool {
-        self.kind == NoticeKind::Warning && self.reason == WarningReason::Certificate.as_str()
-    }
-
     /// Whether this is the warning that events were evicted.
     pub fn is_about_eviction(&self) -> bool {
         self.kind == NoticeKind::Warning && self.id.starts_with(EVICTION_WARNING_PREFIX)

@@ -16,7 +16,6 @@ const TYPOS_MAX: usize = 2;
 
 /// A part of an endpoint's settings that has no effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum NoEffect {
     /// No known type matches a wildcard.
     Wildcard {

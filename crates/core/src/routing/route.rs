@@ -34,7 +34,6 @@ pub fn next_routing_version(current: u64, now_ms: u64) -> u64 {
 
 /// The routing configuration of an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Route {
     pub endpoint: EndpointId,
     /// The subscribed event types and wildcards; `*` stands for all known types.
@@ -143,7 +142,6 @@ impl RoutingTable {
     }
 
     /// Whether a subscription to `*` would get the events of a type.
-    #[doc(hidden)]
     pub fn is_covered_by_all(&self, event_type: &EventType, plans: &Plans) -> bool {
         self.is_entitled(plans) && !self.is_unknown(event_type)
     }

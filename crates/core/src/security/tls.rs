@@ -155,7 +155,6 @@ pub fn client_name(role: &str) -> Arc<str> {
 }
 
 /// The roles in a name that [`client_name`] has made.
-#[doc(hidden)]
 pub fn roles_in_client_name(name: &str) -> Option<&str> {
     Some(name.strip_prefix("recadero-")?.split_once('@')?.0)
 }

@@ -17,7 +17,6 @@ const DISCORD_PERIOD_SECONDS: u32 = 60;
 names! {
     /// The setting `format`: the event itself, or a message for a chat service.
     #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-    #[allow(missing_docs, reason = "the names say it")]
     pub enum BodyFormat {
         #[default]
         Json = "json",

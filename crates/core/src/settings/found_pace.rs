@@ -12,9 +12,6 @@
 //!
 //! Only 429s that count in the error quota are considered, so those of a chat service are not.
 //!
-//! Release 0.5.0 takes a found pace for a gentle start, and keeps to it. When it halves the pace, that becomes an ordinary
-//! gentle start, until two 429s follow each other again.
-//!
 //! Rejected: beginning at the first 429. It halves the speed of a receiver with one 429 in 100 seconds.
 
 use super::pace::{GentleStart, Pace};
@@ -96,32 +93,27 @@ impl Throttling {
 
 impl Pace {
     /// The found pace, if there is one. It is kept in `start`, with a steady time but without failures, which a gentle
-    /// start never has. A separate flag would outlast the changes that release 0.5.0 makes to `start`.
-    #[doc(hidden)]
+    /// start never has.
     pub fn found(&self) -> Option<GentleStart> {
         self.start.filter(|start| start.steady_until_ms > 0 && start.failures == 0)
     }
 
     /// The gentle start after the endpoint was enabled, if there is one.
-    #[doc(hidden)]
     pub fn gentle_start(&self) -> Option<GentleStart> {
         if self.found().is_some() { None } else { self.start }
     }
 
     /// The time between two requests that the rate and the receiver demand, in microseconds, or 0.
-    #[doc(hidden)]
     pub fn demanded_interval_us(&self) -> u64 {
         if self.found().is_some() { self.token_interval_us() } else { self.interval_us }
     }
 
     /// Ends a found pace. A gentle start continues.
-    #[doc(hidden)]
     pub fn forget_found(&mut self) {
         self.start = self.gentle_start();
     }
 
     /// Whether no token was taken for so long that a found pace ends.
-    #[doc(hidden)]
     pub fn is_idle(&self, now_ms: u64) -> bool {
         self.taken_until_us + IDLE_MS_MAX * 1_000 < now_ms * 1_000
     }

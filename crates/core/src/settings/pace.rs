@@ -81,7 +81,6 @@ pub struct GentleStart {
 
 impl GentleStart {
     /// Whether it sends less than these lanes would, if each request takes this long.
-    #[doc(hidden)]
     pub fn holds_back(self, lanes: u16, request_ms: u64) -> bool {
         let busy_lanes = u64::from(self.pace) * request_ms.min(1_000) / 1_000;
         busy_lanes < u64::from(lanes)

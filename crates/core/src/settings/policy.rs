@@ -11,7 +11,6 @@ use crate::parsing::text::check_name;
 
 /// All configurable rules.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Policy {
     /// The time limit of an attempt, from the DNS lookup to the status line.
     pub timeout: Duration,
@@ -52,7 +51,6 @@ pub struct Policy {
     /// Whether endpoints that are [behind](crate::memory_pressure::behind) can lose events to memory pressure.
     pub evict_behind: bool,
     /// Whether backlogs may exceed their limits on events and bytes while the store has room.
-    #[doc(hidden)]
     pub backlog_borrow: bool,
     /// What becomes of an event whose id is known with other content.
     pub id_conflicts: IdConflicts,
@@ -63,18 +61,14 @@ pub struct Policy {
     /// Where e-mails send people in the platform.
     pub menu_path: MenuPath,
     /// The colour of links and buttons in e-mails, as `#rrggbb`. White text on it must be readable.
-    #[doc(hidden)]
     pub mail_accent: Option<String>,
     /// The addresses that e-mails tell owners to let through a firewall.
-    #[doc(hidden)]
     pub egress_addresses: Vec<String>,
     /// Whether e-mails are sent, as far as this process knows.
-    #[doc(hidden)]
     pub mail_server: MailServer,
 }
 
 /// Whether the installation has a mail server.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MailServer {
     Present,
@@ -85,7 +79,6 @@ pub enum MailServer {
 
 /// Where the users of a platform find its webhooks (`RECADERO_CONSOLE_MENU_PATH`).
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub enum MenuPath {
     /// Under Settings → Integrations → Webhooks, in the reader's language.
     #[default]
@@ -98,7 +91,6 @@ pub enum MenuPath {
 
 /// How the archive is written and kept.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ArchivePolicy {
     /// How long records are kept.
     pub retention: Duration,
@@ -112,7 +104,6 @@ pub struct ArchivePolicy {
 
 /// Which events the archive keeps (`RECADERO_ARCHIVE_EVENTS`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum ArchivedEvents {
     /// Those that an endpoint got. This is the default.
     Routed,
@@ -133,7 +124,6 @@ impl Default for ArchivePolicy {
 
 impl Policy {
     /// Whether the archive is to keep events that no endpoint got.
-    #[doc(hidden)]
     pub fn keeps_unrouted_events(&self) -> bool {
         self.archive.is_some_and(|archive| archive.events == ArchivedEvents::All)
     }
@@ -146,7 +136,6 @@ impl Policy {
 
 /// What becomes of an event whose id is known with other content (`RECADERO_ID_CONFLICTS`). It is counted either way.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum IdConflicts {
     /// It is acknowledged like a duplicate.
     Discard,
@@ -228,7 +217,7 @@ impl Plans {
         self.entitled.iter().any(|entitled| entitled == ALL_PLANS)
     }
 
-    /// A plan as the operator spells it, which is how earlier releases recognise it.
+    /// A plan as the operator spells it.
     pub fn spelling(&self, plan: String) -> String {
         typed::choice(&plan, &self.entitled, |entitled| entitled).cloned().unwrap_or(plan)
     }
@@ -281,7 +270,7 @@ impl Default for Policy {
             limits: Limits::default(),
             memory_max: None,
             evict_behind: true,
-            backlog_borrow: false,
+            backlog_borrow: true,
             egress_controls: true,
             id_conflicts: IdConflicts::Reject,
             user_agent: None,

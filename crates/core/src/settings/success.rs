@@ -43,7 +43,6 @@ impl SuccessRule {
     }
 
     /// A list of this rule's statuses and another one. `None` if that is no final status.
-    #[doc(hidden)]
     pub fn with(self, status: u16) -> Option<Self> {
         Self::listed(FINAL_STATUSES.filter(|known| self.accepts(*known)).chain([status]).map(Some))
     }

@@ -8,44 +8,31 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
+use super::Result;
 use super::hand_over::{HandoverRequest, HandoverStep};
-use super::records::{
-    AttemptRow, Config, PutResult, ResendFrom, ResendResult, StatusChange, Switch, Switched, Unblock, Workspace,
-};
+use super::records::{AttemptRow, Config, PutResult, ResendFrom, ResendResult, StatusChange, Unblock, Workspace};
 use super::restore::{RestoreRequest, RestoreStep};
 use super::scans::{Discard, Enabling};
-use super::{Result, StoreError};
 use crate::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 
 /// Changes workspaces and endpoints.
 #[async_trait]
 pub trait AdminStore: Send + Sync {
     /// Waits until a change of this workspace, or else of the installation, would be confirmed without delay. It changes no
-    /// data, so after an error the caller can refuse the change without having made it. The default has no replicas to wait for.
-    #[doc(hidden)]
-    async fn await_replicas(&self, _workspace: Option<&WorkspaceId>) -> Result<()> {
-        Ok(())
-    }
+    /// data, so after an error the caller can refuse the change without having made it.
+    async fn await_replicas(&self, workspace: Option<&WorkspaceId>) -> Result<()>;
 
-    /// Sets the record of a workspace.
+    /// Sets the record of a workspace if the stored one is the expected one. Returns whether it was.
     ///
     /// - If its plan now includes webhooks, held lanes become ready again, in order. If it no longer does, lanes become
     ///   held when they are claimed.
     /// - The routing version increases if the plan has changed, also from no plan to the first one.
-    async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()>;
-
-    /// Like [`Self::put_workspace`], but only if the stored record is the expected one. Returns whether it was. The default
-    /// cannot compare, and always writes.
-    #[doc(hidden)]
     async fn put_workspace_if(
         &self,
         workspace: &WorkspaceId,
-        _expected: Option<&Workspace>,
+        expected: Option<&Workspace>,
         record: &Workspace,
-    ) -> Result<bool> {
-        self.put_workspace(workspace, record).await?;
-        Ok(true)
-    }
+    ) -> Result<bool>;
 
     /// Deletes a workspace with its endpoints and their events. Returns the number of events that were dropped, or
     /// `None` if the workspace does not exist.
@@ -82,78 +69,51 @@ pub trait AdminStore: Send + Sync {
     /// `None` if the endpoint does not exist. Attempts in progress are committed with the result `Gone`.
     async fn delete_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<u64>>;
 
-    /// Enables a disabled endpoint. Returns the number of events that were dropped, or `None` if the endpoint does not
-    /// exist. If the endpoint is enabled already, nothing changes and nothing is discarded.
+    /// Enables a disabled endpoint. Returns `None` if the endpoint does not exist.
+    /// If the endpoint is enabled already, nothing changes and nothing is discarded.
     ///
     /// - The enable epoch increases, the count of failures starts at zero, and a notice is recorded.
     /// - The lanes become ready, including those that wait for a retry. Each starts a new retry cycle with its current
     ///   event. A lane with a running lease continues when the lease is over.
     /// - `discard` first drops all events that wait at the time of the call, including current ones, but not those with
     ///   a running lease.
-    async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>>;
-
-    /// Like [`Self::enable`], but it returns after about `time_max`. A store that discards in steps then continues by itself,
-    /// even if this process ends, and reports the further drops.
     ///
-    /// Until the last step, the endpoint stays disabled and makes no attempt. Other changes act as if they came after that
-    /// step: enabling discards no further events, nothing is restored or handed over, and disabling lasts.
-    #[doc(hidden)]
-    async fn enable_within(
+    /// It returns after about `time_max`. A store that discards in steps then continues by itself, even if this process ends, and
+    /// reports the further drops. Until the last step, the endpoint stays disabled and makes no attempt. Other changes act as if
+    /// they came after that step: enabling discards no further events, nothing is restored or handed over, and disabling lasts.
+    async fn enable(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         discard: bool,
-        _time_max: Duration,
-    ) -> Result<Option<Enabling>> {
-        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
-        Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
-    }
+        time_max: Duration,
+    ) -> Result<Option<Enabling>>;
 
-    /// Returns the discard that is running at a disabled endpoint with this enable epoch. The default discards in one step.
-    #[doc(hidden)]
-    async fn discard(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId, _epoch: u64) -> Result<Option<Discard>> {
-        Ok(None)
-    }
+    /// Returns the discard that is running at a disabled endpoint with this enable epoch.
+    async fn discard(&self, workspace: &WorkspaceId, endpoint: &EndpointId, epoch: u64) -> Result<Option<Discard>>;
 
     /// Makes one step of putting dropped events back into the lanes of a disabled endpoint; see [`RestoreRequest`].
     /// Repeating a step restores no event twice.
     async fn restore(
         &self,
-        _workspace: &WorkspaceId,
-        _endpoint: &EndpointId,
-        _request: RestoreRequest,
-    ) -> Result<RestoreStep> {
-        Err(StoreError::Refused("this store cannot restore dropped events".to_owned()))
-    }
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: RestoreRequest,
+    ) -> Result<RestoreStep>;
 
     /// Makes one step of taking a disabled endpoint over from another sender; see [`HandoverRequest`].
     async fn hand_over(
         &self,
-        _workspace: &WorkspaceId,
-        _endpoint: &EndpointId,
-        _request: HandoverRequest,
-    ) -> Result<HandoverStep> {
-        Err(StoreError::Refused("this store cannot take endpoints over".to_owned()))
-    }
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: HandoverRequest,
+    ) -> Result<HandoverStep>;
 
     /// Disables an enabled endpoint manually. Its enable epoch increases, its failures leave the window of the error
-    /// quota, and a notice is recorded. Returns `false` if the endpoint does not exist.
+    /// quota, and a notice is recorded. Returns `None` if the endpoint does not exist.
     ///
     /// If the endpoint is disabled already, only the reason changes, and the endpoint no longer recovers automatically.
-    async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool>;
-
-    /// Does the same as [`enable`](Self::enable) or [`disable`](Self::disable), and says what has changed. Reading the
-    /// endpoint before cannot tell that: the error quota, a recovery or another request may come in between. `None` if the
-    /// endpoint does not exist.
-    ///
-    /// The default is for a store that cannot tell, and always reports a change.
-    async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
-        let discarded = match to {
-            Switch::Enable { discard } => self.enable(workspace, endpoint, discard).await?,
-            Switch::Disable => self.disable(workspace, endpoint).await?.then_some(0),
-        };
-        Ok(discarded.map(|discarded| Switched { change: StatusChange::Status, discarded }))
-    }
+    async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<StatusChange>>;
 
     /// Appends events to the end of their lanes again, in the given order, and marks them as resent.
     ///
@@ -172,20 +132,17 @@ pub trait AdminStore: Send + Sync {
     ) -> Result<ResendResult>;
 
     /// Adds the row of a test event to the attempts log, with the event number 0, and returns the number of the row. `None`
-    /// if the endpoint does not exist. The default keeps no test events.
+    /// if the endpoint does not exist.
     ///
     /// - Nothing else changes: not the endpoint's last attempt, its health, its statistics or the error quota.
     /// - Repeating the call adds no row while the first is among the newest
     ///   [`TEST_REPEAT_ROWS`](super::records::TEST_REPEAT_ROWS) complete ones.
-    /// - It needs [`FORMAT_TEST_ROWS`](super::format::FORMAT_TEST_ROWS).
     async fn record_test(
         &self,
-        _workspace: &WorkspaceId,
-        _endpoint: &EndpointId,
-        _row: &AttemptRow,
-    ) -> Result<Option<u64>> {
-        Ok(None)
-    }
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        row: &AttemptRow,
+    ) -> Result<Option<u64>>;
 
     /// Ends the wait of a lane's first event. Returns `false` if the event is not the first of this lane, is being attempted,
     /// or has no such wait.

@@ -29,8 +29,8 @@ use super::records::Config;
 use crate::events::event::Event;
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use crate::routing::route::{Routing, RoutingTable};
+use crate::security::sha256;
 use crate::settings::policy::Plans;
-use crate::sha256;
 
 /// Appends events to lanes.
 #[async_trait]
@@ -49,20 +49,16 @@ pub trait AppendStore: Send + Sync {
     fn call_group(&self, partition: Partition) -> u16;
 
     /// The [format](super::MembershipStore::format) in which events are appended.
-    fn append_format(&self) -> u64 {
-        super::format::FORMAT_NEWEST
-    }
+    fn append_format(&self) -> u64;
 
     /// Returns how much memory the store uses, and its limits.
     async fn memory_usage(&self) -> Result<MemoryUsage>;
 
     /// Adds to the [counts of conditions](super::QueryStore::condition_hours) of the current hour. Endpoints that do
-    /// not exist are ignored. The default is for a store that keeps no such counts.
+    /// not exist are ignored.
     ///
     /// Unlike other operations, it is atomic only for each endpoint, and a repeat counts again. Do not repeat it.
-    async fn count_conditions(&self, _counts: &[EndpointCounts]) -> Result<()> {
-        Ok(())
-    }
+    async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()>;
 }
 
 /// A way to append events over unbroken connections. See [`AppendStore::open_appender`].
@@ -102,34 +98,17 @@ pub trait Appender: Send + Sync {
     /// - While an endpoint has too many events, its oldest waiting event moves to the dropped list.
     /// - While the bodies of its waiting and dropped events have too many bytes, the oldest event of the dropped list
     ///   is deleted, or, if that list is empty, the oldest waiting event. The latter is not kept for resending.
-    async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended>;
-
-    /// The same, with options. The default ignores them: lanes without a configuration are claimed, and no journal is kept.
-    #[doc(hidden)]
-    async fn append_with(
-        &self,
-        events: &[Append],
-        permits: ReservedPermits,
-        _options: &AppendOptions,
-    ) -> Result<Appended> {
-        self.append(events, permits).await
-    }
+    async fn append(&self, events: &[Append], permits: ReservedPermits, options: &AppendOptions) -> Result<Appended>;
 
     /// Reads the routings of workspaces of one call group. It may leave some out: an append then returns them.
-    #[doc(hidden)]
-    async fn routings(&self, _workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
-        Ok(Vec::new())
-    }
+    async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>>;
 
     /// Waits until everything appended by this `Appender` has reached the durability that the store was opened with. If that
     /// takes the next sync of a disk, it returns the sync instead, and appends can continue meanwhile.
     async fn persist(&self) -> Result<Option<DiskSync>>;
 
     /// Tries whether this appender can store events: it makes a write that changes no data, and waits until that is durable.
-    #[doc(hidden)]
-    async fn try_write(&self) -> Result<()> {
-        self.persist().await.map(drop)
-    }
+    async fn try_write(&self) -> Result<()>;
 }
 
 /// Resolves when appended events are on disk. After an error they may be lost, so they must be appended again before later ones.
@@ -137,7 +116,6 @@ pub type DiskSync = BoxFuture<'static, Result<()>>;
 
 /// An event and its lanes.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Append {
     pub workspace: WorkspaceId,
     /// The id, which identifies duplicates within the workspace.
@@ -159,7 +137,6 @@ pub struct Append {
 }
 
 /// What an append does besides storing events in their lanes.
-#[doc(hidden)]
 #[derive(Clone, Default, Debug)]
 pub struct AppendOptions {
     /// If one of these lanes is leased, [`Appended::configs`] has the configuration of its endpoint.
@@ -244,14 +221,12 @@ pub struct Appended {
     /// The positions of the duplicates whose id was first seen with other content.
     pub conflicts: Vec<usize>,
     /// The positions of the unmatched events whose workspace is [deleted](super::AdminStore::delete_workspace).
-    #[doc(hidden)]
     pub of_deleted_workspaces: Vec<usize>,
     /// Lanes that became ready.
     pub ready: Vec<LaneId>,
     /// Lanes that the append leased.
     pub pre_leases: Vec<PreLease>,
     /// See [`AppendOptions::unknown_configs`]. Each comes with one of its endpoint's leased lanes.
-    #[doc(hidden)]
     pub configs: Vec<(LaneId, Arc<Config>)>,
     /// The events that were dropped to enforce limits.
     pub dropped: Vec<DroppedEvents>,

@@ -57,19 +57,11 @@ pub trait Archive: Send + Sync {
         filter: &ReplayFilter,
     ) -> Result<Counted>;
 
-    /// Only the number of these events, which may be an estimate.
-    async fn count(&self, workspace: &WorkspaceId, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64> {
-        Ok(self.count_replay(workspace, endpoint, filter).await?.events)
-    }
-
     /// Returns the gaps of a period that may concern a workspace, in order.
     async fn gaps(&self, workspace: &WorkspaceId, period: Range<u64>) -> Result<Vec<Gap>>;
 
     /// Returns the latest period of which a workspace's partition lacks files. It needs only their names.
-    #[doc(hidden)]
-    async fn last_hole(&self, _workspace: &WorkspaceId) -> Result<Option<Gap>> {
-        Ok(None)
-    }
+    async fn last_hole(&self, workspace: &WorkspaceId) -> Result<Option<Gap>>;
 }
 
 /// Why a reply of the archive may lack records. Times are in Unix milliseconds.

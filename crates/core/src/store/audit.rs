@@ -41,7 +41,6 @@ pub trait AuditStore: Send + Sync {
 
 /// An entry as the log has it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct AuditRow {
     /// The position in the log: the time in microseconds, or one more than that of the previous entry if that is higher.
     pub number: u64,

@@ -15,7 +15,6 @@ pub struct ConditionCounts {
 
 /// What a router has counted for an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct EndpointCounts {
     pub workspace: WorkspaceId,
     pub endpoint: EndpointId,

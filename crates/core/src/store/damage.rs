@@ -10,8 +10,7 @@
 //! - While a dropped list is damaged, events that would enter it are lost.
 //! - Notices about a damaged endpoint can fail until the repair.
 //!
-//! The operator deletes the key, replaces the endpoint, or restores a whole backup. Gauges may keep counting what was
-//! deleted by hand.
+//! Nothing is repaired. The operator replaces the endpoint, or restores a whole backup.
 //!
 //! Rejected: copying single keys from a backup. Endpoints share the bodies of events, so restored entries would delete
 //! bodies that others still need. An endpoint's restored counters and sequence numbers would not match its lanes.
@@ -26,7 +25,6 @@ use crate::observe::telemetry::{Telemetry, TelemetryEvent};
 
 /// What was found in the parts of the store that can be read.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Readable<T> {
     pub found: T,
     /// Whether a part was skipped.
@@ -93,7 +91,6 @@ impl Omissions {
     }
 
     /// Reads endpoints of a workspace. If the store refuses that, each is read by itself.
-    #[doc(hidden)]
     pub async fn endpoints_among(
         &self,
         store: &dyn Store,

@@ -6,7 +6,6 @@ use crate::reporting::notice::DropReason;
 
 /// Events of one endpoint that were dropped for the same reason.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct DroppedEvents {
     pub reason: DropReason,
     pub workspace: WorkspaceId,

@@ -10,7 +10,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::Result;
-use crate::sha256;
+use crate::security::sha256;
 
 /// Stores short texts under a key until they expire.
 #[async_trait]
@@ -19,12 +19,8 @@ pub trait EphemeralStore: Send + Sync {
     /// text is returned.
     async fn put_if_absent(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<Option<String>>;
 
-    /// Stores a text for this duration, in place of any other. With the default, the key has no text for a moment.
-    #[doc(hidden)]
-    async fn put(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<()> {
-        self.get_and_delete(key).await?;
-        self.put_if_absent(key, text, duration).await.map(drop)
-    }
+    /// Stores a text for this duration, in place of any other.
+    async fn put(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<()>;
 
     /// Returns a text, or `None` if it does not exist or has expired.
     async fn get(&self, key: &EphemeralKey) -> Result<Option<String>>;
@@ -45,20 +41,17 @@ impl EphemeralKey {
     }
 
     /// The key whose text names the likely cause while RabbitMQ crashes at each delivery to a router.
-    #[doc(hidden)]
     pub fn undeliverable_message() -> Self {
         Self::of(&["undeliverable message"])
     }
 
     /// The key that has a text while attempts are postponed because of an egress outage, and no deliverer is spared.
-    #[doc(hidden)]
     pub fn egress_outage() -> Self {
         Self::of(&["egress outage"])
     }
 
     /// The key that has a text if [`Self::egress_outage`] had one in the minute of this time. An outage often delays the
     /// notices about it until it is over.
-    #[doc(hidden)]
     pub fn egress_outage_at(unix_ms: u64) -> Self {
         Self::of(&["egress outage", &(unix_ms / 60_000).to_string()])
     }

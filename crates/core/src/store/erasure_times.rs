@@ -18,11 +18,11 @@ use futures_util::future::{try_join_all, try_join3};
 
 use super::Result;
 use super::ephemeral::{EphemeralKey, EphemeralStore};
-use crate::clock::millis;
 use crate::events::sources::Sources;
 use crate::ids::{ContactHash, WorkspaceId};
 use crate::messaging::publisher::OutgoingMessage;
 use crate::messaging::rejects::{ReplayError, ReplayFilter, Subject, Summary};
+use crate::process::clock::millis;
 
 /// How long it is known which contact was erased.
 pub const CONTACT_KEPT_FOR: Duration = Duration::from_secs(90 * 24 * 60 * 60);

@@ -14,7 +14,6 @@ pub const LISTED_DELIVERIES_MAX: usize = 20;
 
 /// Selects a page of events. A filter that is `None` matches all.
 #[derive(Clone, Default, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct EventQuery {
     pub event_type: Option<String>,
     pub contact: Option<ContactHash>,
@@ -68,7 +67,6 @@ impl fmt::Display for LogCursor {
 
 /// The result of an [`EventQuery`].
 #[derive(Clone, Default, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct EventPage {
     pub events: Vec<LoggedEvent>,
     /// Where the next page begins. In ascending order there always is one.

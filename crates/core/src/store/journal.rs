@@ -30,11 +30,11 @@ use serde::{Deserialize, Serialize};
 
 pub use self::cuts::{SAMPLED_RECORDS, evict_records};
 pub use self::link::{ArchiveLink, LinkState};
+use super::Result;
 use super::history::PastEvent;
 use super::queued_event::QueuedEvent;
 use super::records::{Attempt, Retention};
 use super::replays::Replay;
-use super::{Result, StoreError};
 use crate::ids::{ContactHash, EndpointId, LaneId, Partition, WorkspaceId};
 use crate::settings::policy::Limits;
 
@@ -70,11 +70,8 @@ pub trait JournalStore: Send + Sync {
     /// that time becomes a gap of every journal.
     async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool>;
 
-    /// Adds a gap until the present to every journal. The default is for a store that never takes an archive over.
-    #[doc(hidden)]
-    async fn add_gap_since(&self, _since_ms: u64) -> Result<()> {
-        Ok(())
-    }
+    /// Adds a gap until the present to every journal.
+    async fn add_gap_since(&self, since_ms: u64) -> Result<()>;
 
     /// Returns the state of each journal. An empty one gets a [`Record::Nothing`] if a gap or an erasure waits.
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>>;
@@ -84,20 +81,15 @@ pub trait JournalStore: Send + Sync {
 
     /// Returns some records of a journal, from the one with this number on, or from its beginning. Numbers count from 0, and
     /// include the records that were removed. There are no records if that one was removed.
-    async fn read_journal_from(&self, _partition: Partition, _first: Option<u64>) -> Result<JournalSlice> {
-        Err(StoreError::Refused("this store can only read the beginning of a journal".to_owned()))
-    }
-
-    /// The same for a reader of only these workspaces. To save decoding, the store may return [`Record::Nothing`] in place of a
+    ///
+    /// If the reader wants `only` some workspaces, the store may save decoding, and return [`Record::Nothing`] in place of a
     /// record of another one, but not of the first or the last.
-    async fn read_journal_for(
+    async fn read_journal_slice(
         &self,
         partition: Partition,
         first: Option<u64>,
-        _workspaces: &BTreeSet<WorkspaceId>,
-    ) -> Result<JournalSlice> {
-        self.read_journal_from(partition, first).await
-    }
+        only: Option<&BTreeSet<WorkspaceId>>,
+    ) -> Result<JournalSlice>;
 
     /// Removes what is left of a part, which the archive has stored. `position` is that of its last record.
     ///
@@ -114,17 +106,14 @@ pub trait JournalStore: Send + Sync {
     /// a [`Record::Nothing`], so that no position changes.
     async fn cut_journal_of(&self, workspace: &WorkspaceId, bytes: u64) -> Result<u64>;
 
-    /// Returns the workspace and the size of up to [`SAMPLED_RECORDS`] at equal distances. There are none if the format does
-    /// not allow to cut a workspace.
+    /// Returns the workspace and the size of up to [`SAMPLED_RECORDS`] at equal distances.
     async fn sample_journal(&self, partition: Partition) -> Result<Vec<(WorkspaceId, u64)>>;
 
     /// Sets [`JournalStatus::cleaned_ms`].
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()>;
 
-    /// Sets [`JournalStatus::expired_ms`]. If a store does not keep it, readers report the deleted files as a gap.
-    async fn note_expired(&self, _partition: Partition, _newest_ms: u64) -> Result<()> {
-        Ok(())
-    }
+    /// Sets [`JournalStatus::expired_ms`].
+    async fn note_expired(&self, partition: Partition, newest_ms: u64) -> Result<()>;
 
     /// Returns the erasures of a workspace that wait, and the time of its last one ever, or 0.
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)>;
@@ -144,7 +133,6 @@ pub trait JournalStore: Send + Sync {
 
 /// Something that the archive keeps.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum Record {
     /// An event was appended. Its body is empty unless this is its first part and the workspace keeps payloads.
     ///
@@ -208,7 +196,6 @@ impl Record {
 
 /// A period of which records are missing, in Unix milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Gap {
     pub since_ms: u64,
     /// The time of the last missing record.
@@ -226,7 +213,6 @@ impl Gap {
 
 /// Something that the archive must hide, and then remove. It covers the records of its workspace up to its time.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Erasure {
     pub at_ms: u64,
     pub subject: Erased,
@@ -270,7 +256,6 @@ pub enum Marked {
 
 /// The state of a journal. Times are in Unix milliseconds of the store's clock.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct JournalStatus {
     pub partition: Partition,
     pub now_ms: u64,
@@ -370,7 +355,7 @@ pub struct JournalSlice {
     pub records: Vec<(u64, Record)>,
     /// Whether further records follow.
     pub has_more: bool,
-    /// The stored size of the records that [`JournalStore::read_journal_for`] has left out.
+    /// The stored size of the records that [`JournalStore::read_journal`] has left out.
     pub left_out_bytes: usize,
 }
 
@@ -387,7 +372,6 @@ pub struct JournalStart {
 
 /// The end of a part. Only the store knows what it means.
 #[derive(Clone, Default, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct JournalEnd {
     pub records: u64,
     pub bytes: u64,

@@ -21,15 +21,14 @@ use async_trait::async_trait;
 pub use self::commit::{Commit, CommitResult, NextStep};
 pub use self::follower::Follower;
 pub use self::read_ahead::ReadAhead;
+use super::Result;
 use super::queued_event::QueuedEvent;
 use super::records::Config;
-use super::{Result, StoreError};
 use crate::attempts::batch::BatchLimits;
 use crate::ids::{LaneId, Partition};
 pub use crate::leases::takeover::LEASE_MARGIN;
 
 /// How often a request that waits for attempts in progress asks whether they have ended.
-#[doc(hidden)]
 pub const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A commit that hands over the next event renews the lease only after this much of it has passed. Moving a lane in the
@@ -37,7 +36,6 @@ pub const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub const LEASE_RENEWAL: Duration = Duration::from_secs(2);
 
 /// The longest wait of a postponed lane.
-#[doc(hidden)]
 pub const POSTPONEMENT_MAX: Duration = Duration::from_secs(60);
 
 /// Leases lanes to workers.
@@ -68,14 +66,10 @@ pub trait LeaseStore: Send + Sync {
     ///   at attempt 1.
     /// - **The lane became ready before its retry, because its event was no longer wanted, and the event is wanted
     ///   again.** The lane becomes *waiting* until the retry.
-    async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>>;
-
-    /// Like [`Self::claim`], with an entry of the claimer's cache for each request. The store need not send a configuration whose
-    /// routing version is still the current one. If it sends one, it may replace the entry.
-    #[doc(hidden)]
-    async fn claim_cached(&self, requests: &[ClaimRequest], _cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
-        self.claim(requests).await
-    }
+    ///
+    /// `cache` has an entry of the claimer's cache for each request. The store need not send a configuration whose routing
+    /// version is still the current one. If it sends one, it may replace the entry.
+    async fn claim(&self, requests: &[ClaimRequest], cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>>;
 
     /// Lets a lease last for `timeout` and [`LEASE_MARGIN`] from now, which can be longer or shorter than before. A worker
     /// calls this before an attempt whose time limit is not that of the policy.
@@ -85,9 +79,7 @@ pub trait LeaseStore: Send + Sync {
     ///
     /// Rejected: a timeout that the store reads whenever it leases a lane. That costs every endpoint something, and the
     /// worker may have another configuration or another maximum than the store.
-    async fn renew(&self, _lease: &Lease, _timeout: Duration) -> Result<bool> {
-        Err(StoreError::Refused("this store has no timeouts of endpoints".to_owned()))
-    }
+    async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool>;
 
     /// Extends a lease to the events that wait behind its head, and returns them in order. Like the head, they are not
     /// dropped or discarded while the token holds the lease for this attempt. A repeated call never releases any.
@@ -96,11 +88,8 @@ pub trait LeaseStore: Send + Sync {
     /// [learned](crate::attempts::batch::BatchSize). They are resent events if, and only if, the head is one.
     ///
     /// There are none if the lease has ended or the endpoint is disabled. There are none either if the configuration has
-    /// changed since the lease, or if events of the lane were erased since. A store that does not implement this has
-    /// batches of one event.
-    async fn lease_followers(&self, _lease: &Lease, _limits: BatchLimits) -> Result<Vec<Follower>> {
-        Ok(Vec::new())
-    }
+    /// changed since the lease, or if events of the lane were erased since.
+    async fn lease_followers(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>>;
 
     /// Records the outcomes of attempts on lanes of one call group. The results are in the order of the commits. The
     /// order in which the commits of different lanes take effect is undefined. See [`Commit`].
@@ -108,21 +97,12 @@ pub trait LeaseStore: Send + Sync {
     /// Each commit is atomic. If the call fails, some of them may have taken effect. Repeat all of them.
     async fn commit(&self, commits: &[Commit]) -> Result<Vec<CommitResult>>;
 
-    /// Returns a lane whose attempt was never started. The lane becomes *ready* and is due now. Its event stays
-    /// current.
+    /// Returns lanes of one call group whose attempts were never started. Each becomes *ready* and is due now. Its event
+    /// stays current. If the call fails, some may have been given back.
     ///
-    /// This has no effect unless `token` holds the lease, which it does past the end until another token takes the lane
+    /// This has no effect unless the token holds the lease, which it does past the end until another token takes the lane
     /// over.
-    async fn give_back(&self, lane: &LaneId, token: Token) -> Result<()>;
-
-    /// The same for lanes of one call group, in few calls. If it fails, some may have been given back.
-    #[doc(hidden)]
-    async fn give_back_all(&self, leases: &[(LaneId, Token)]) -> Result<()> {
-        for (lane, token) in leases {
-            self.give_back(lane, *token).await?;
-        }
-        Ok(())
-    }
+    async fn give_back(&self, leases: &[(LaneId, Token)]) -> Result<()>;
 
     /// Lets lanes of one call group wait because of an egress outage. Returns for each whether it waits.
     ///
@@ -132,16 +112,10 @@ pub trait LeaseStore: Send + Sync {
     /// - With [`Postponement::may_lose_events`], memory pressure treats the endpoint like one that is behind, except that its
     ///   owner is not warned of being slow. That lasts for [`POSTPONEMENT_MAX`], until this event leaves its lane, or until a
     ///   call without it.
-    ///
-    /// With the default, the lanes stay leased until they are given back or their leases end.
-    #[doc(hidden)]
-    async fn postpone(&self, leases: &[(LaneId, Token)], _how: Postponement) -> Result<Vec<bool>> {
-        Ok(vec![true; leases.len()])
-    }
+    async fn postpone(&self, leases: &[(LaneId, Token)], how: Postponement) -> Result<Vec<bool>>;
 }
 
 /// How lanes wait during an egress outage.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Postponement {
     pub wait: Duration,
@@ -160,7 +134,6 @@ pub enum Pool {
 
 /// A query for lanes that are due.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct DueQuery {
     pub partition: Partition,
     pub pool: Pool,
@@ -170,7 +143,6 @@ pub struct DueQuery {
 
 /// A lane that is due.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Due {
     pub lane: LaneId,
     /// Since when the lane is due, on the store's clock.
@@ -197,7 +169,6 @@ impl fmt::Debug for Token {
 
 /// A request to lease a lane.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct ClaimRequest {
     pub lane: LaneId,
     /// The claimer's token for this lease.
@@ -218,7 +189,6 @@ impl ClaimRequest {
 }
 
 /// The configuration that an endpoint had under one version of its workspace's routing.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct CachedConfig {
     pub routing_version: u64,
@@ -243,7 +213,6 @@ pub enum Claim {
 /// The right to attempt the current event of a lane. It lasts for the policy's time limit of an attempt and
 /// [`LEASE_MARGIN`], unless it is [renewed](LeaseStore::renew) for another.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Lease {
     pub lane: LaneId,
     /// The token that holds the lease.

@@ -50,11 +50,9 @@ pub trait MaintenanceStore: Send + Sync {
     /// Performs one bounded step of the same work, but only where something is due. An idle endpoint costs nothing. Steps
     /// follow each other as above, and their gauges add up to those of the partition. Their memory is incomplete.
     ///
-    /// It may leave this to [`maintain`](Self::maintain): repairs, what an older release has written, rows beyond the length
+    /// It may leave this to [`maintain`](Self::maintain): repairs, rows beyond the length
     /// of a log, and lanes that wait for newer payloads. A row may stay a hundredth longer than its maximum age.
-    async fn maintain_due(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
-        self.maintain(partition, from).await
-    }
+    async fn maintain_due(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep>;
 
     /// Deletes about `bytes` bytes of an endpoint's event bodies to relieve memory pressure, in one bounded step.
     ///
@@ -69,37 +67,24 @@ pub trait MaintenanceStore: Send + Sync {
 
     /// The same for an endpoint that is inactive or [behind](crate::memory_pressure::behind). Its node must have
     /// [`critical_bytes`](crate::memory_pressure::critical_bytes).
-    async fn evict_behind(&self, _candidate: &EvictionCandidate, _bytes: u64) -> Result<Evicted> {
-        Ok(Evicted::default())
-    }
+    async fn evict_behind(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted>;
 
     /// Whether an endpoint has the larger limits of a [`Borrower`]: it is one, or this process would let it become one.
-    #[doc(hidden)]
-    async fn may_borrow(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<bool> {
-        Ok(false)
-    }
+    async fn may_borrow(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool>;
 
     /// Measures the borrowers of partitions, and returns them in order. An endpoint that is found within its plain limits
     /// stops being one. What is damaged is skipped.
-    #[doc(hidden)]
-    async fn borrowers(&self, _partitions: &[Partition]) -> Result<Vec<Borrower>> {
-        Ok(Vec::new())
-    }
+    async fn borrowers(&self, partitions: &[Partition]) -> Result<Vec<Borrower>>;
 
     /// Like [`evict`](Self::evict), for an endpoint in any state, but only down to its plain limits. The dropped list loses
     /// events only while the limit on bytes is exceeded.
     ///
     /// It frees no more than the endpoint's node uses above `used_min`, so a late or repeated call does no harm.
-    #[doc(hidden)]
-    async fn evict_borrowed(&self, _borrower: &Borrower, _bytes: u64, _used_min: u64) -> Result<Evicted> {
-        Ok(Evicted::default())
-    }
+    async fn evict_borrowed(&self, borrower: &Borrower, bytes: u64, used_min: u64) -> Result<Evicted>;
 
     /// [Warns](crate::reporting::drop_warnings::DropWarnings::warns_of_being_behind) the owner of an endpoint that it may lose
     /// events, if it is behind. Returns whether it did.
-    async fn warn_behind(&self, _candidate: &EvictionCandidate) -> Result<bool> {
-        Ok(false)
-    }
+    async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool>;
 
     /// Deletes the older half of one kind of an endpoint's history, down to the
     /// [floor](crate::memory_pressure::history).
@@ -107,49 +92,29 @@ pub trait MaintenanceStore: Send + Sync {
     /// - With deliveries, each lane also loses the older half of its kept payloads, rounded up. Failed attempts among the
     ///   recent rows that go become older failures, even beyond the limit for those.
     /// - If a row or a payload is deleted, [`LogReach::cut_ms`](super::history::LogReach::cut_ms) is set.
-    ///
-    /// A store that has no limit on its memory needs neither this method nor the next two.
-    async fn cut_history(&self, _candidate: &EvictionCandidate, _kind: HistoryKind) -> Result<HistoryCut> {
-        Ok(HistoryCut::default())
-    }
+    async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut>;
 
     /// Replaces the report of a partition. It works in a full store.
-    async fn put_memory_report(&self, _partition: Partition, _report: &MemoryReport) -> Result<()> {
-        Ok(())
-    }
+    async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()>;
 
     /// Returns each node with its memory usage and the reports of its partitions. A node that is down is left out, and so
     /// is a partition that is too damaged to have a report.
-    async fn memory_reports(&self) -> Result<Vec<NodeMemory>> {
-        Ok(Vec::new())
-    }
+    async fn memory_reports(&self) -> Result<Vec<NodeMemory>>;
 
     /// Like [`cut_history`](Self::cut_history), but deletes the summaries of older rows, and nothing else.
-    #[doc(hidden)]
-    async fn cut_summaries(&self, _candidate: &EvictionCandidate) -> Result<HistoryCut> {
-        Ok(HistoryCut::default())
-    }
+    async fn cut_summaries(&self, candidate: &EvictionCandidate) -> Result<HistoryCut>;
 
     /// Returns how many events were deleted from full dropped lists, as far as maintenance through this handle has found since
     /// the last call. Evicted and expired events do not count.
-    #[doc(hidden)]
-    fn take_overflowed(&self) -> u64 {
-        0
-    }
+    fn take_overflowed(&self) -> u64;
 
     /// Returns the endpoints at which maintenance through this handle has found a [move](super::moves) that can continue, since
-    /// the last call. They are in order. The default moves nothing.
-    #[doc(hidden)]
-    fn take_due_moves(&self) -> Vec<(WorkspaceId, EndpointId)> {
-        Vec::new()
-    }
+    /// the last call. They are in order.
+    fn take_due_moves(&self) -> Vec<(WorkspaceId, EndpointId)>;
 
     /// Makes one step of a [move](super::moves), of at most `limit` events. It works in a full store, and whatever the status of
     /// the endpoint is.
-    #[doc(hidden)]
-    async fn move_backlog(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId, _limit: usize) -> Result<MoveStep> {
-        Ok(MoveStep::default())
-    }
+    async fn move_backlog(&self, workspace: &WorkspaceId, endpoint: &EndpointId, limit: usize) -> Result<MoveStep>;
 
     /// Returns the sums of the partitions' values for the gauges. The cost does not depend on how much they hold.
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats>;

@@ -4,7 +4,6 @@ use async_trait::async_trait;
 use tokio::sync::mpsc;
 
 use super::Result;
-use super::format::FORMAT_NEWEST;
 use super::journal::JournalStore;
 use crate::ids::LaneId;
 use crate::process::roles::Census;
@@ -21,27 +20,18 @@ pub trait MembershipStore: Send + Sync {
 
     /// The [format](super::format) of the stored data, as of the last heartbeat. Nothing may be written that needs a
     /// later one.
-    fn format(&self) -> u64 {
-        FORMAT_NEWEST
-    }
+    fn format(&self) -> u64;
 
-    /// The journals, while the archive is on: the format allows it, and this process or another live one has an archive.
-    #[doc(hidden)]
-    fn journal(&self) -> Option<&dyn JournalStore> {
-        None
-    }
+    /// The journals, while the archive is on: this process or another live one has an archive.
+    fn journal(&self) -> Option<&dyn JournalStore>;
 
     /// The processes that use the store, as of the last heartbeat. `None` before the first one, and for a store within a
     /// single process.
-    fn census(&self) -> Option<Census> {
-        None
-    }
+    fn census(&self) -> Option<Census>;
 
     /// Whether the store has lost its data, as of the last check. Nothing is appended then. A store within a process ends
     /// together with it, and is never lost.
-    fn is_data_lost(&self) -> bool {
-        false
-    }
+    fn is_data_lost(&self) -> bool;
 
     /// Whether the store never had a workspace, as of the last check. It may be the wrong one, so it gets no events. A store
     /// within a process cannot be the wrong one.
@@ -50,11 +40,7 @@ pub trait MembershipStore: Send + Sync {
     /// Checks the data again and again, until [`Self::is_data_lost`] is no longer `is_lost`, or writes are lost.
     /// Whatever the caller has cached
     /// from the store is invalid when this returns.
-    async fn watch_data(&self, is_lost: bool) {
-        if !is_lost {
-            std::future::pending::<()>().await;
-        }
-    }
+    async fn watch_data(&self, is_lost: bool);
 
     /// Removes a deliverer that is stopping, so others take over its partitions at once.
     async fn leave(&self, member: &str) -> Result<()>;

@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::clock::millis;
 use crate::ids::{EndpointId, WorkspaceId};
+use crate::process::clock::millis;
 use crate::reporting::notice::{Notice, NoticeKind};
-use crate::sha256;
+use crate::security::sha256;
 
 /// The number of addresses that a workspace can add, confirmed or not.
 pub const NOTICE_ADDRESSES_MAX: usize = 10;

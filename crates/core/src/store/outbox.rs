@@ -76,10 +76,7 @@ pub trait OutboxStore: Send + Sync {
     async fn lease_notices(&self, partition: Partition, limit: usize) -> Result<Vec<LeasedNotice>>;
 
     /// Those of these partitions, which are of one call group, in which a notice may be due.
-    #[doc(hidden)]
-    async fn with_due_notices(&self, partitions: &[Partition]) -> Result<Vec<Partition>> {
-        Ok(partitions.to_vec())
-    }
+    async fn with_due_notices(&self, partitions: &[Partition]) -> Result<Vec<Partition>>;
 
     /// Records the result for a notice. It has no effect if the notice is no longer in the outbox.
     async fn settle(&self, partition: Partition, id: &str, channel: Channel, result: NoticeResult) -> Result<()>;
@@ -106,7 +103,6 @@ pub trait OutboxStore: Send + Sync {
 
 /// A leased notice for one channel.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct LeasedNotice {
     pub notice: Notice,
     pub channel: Channel,

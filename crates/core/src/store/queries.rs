@@ -13,11 +13,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
+use super::Result;
 use super::condition_counts::ConditionHour;
 use super::damage::Readable;
-use super::history::{EventState, History, LogReach, PastDrop};
+use super::history::{History, LogReach, PastDrop};
 use super::overview::Overview;
-use super::queue_place::LocatedEvent;
 use super::queued_event::QueuedEvent;
 #[cfg(doc)]
 use super::records::AttemptRow;
@@ -26,7 +26,6 @@ use super::retrying_lane::RetryingLane;
 use super::scans::{Lookup, Matches, Scope};
 use super::search::{Found, Search};
 use super::seek::Seek;
-use super::{Result, StoreError};
 use crate::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
 use crate::reporting::loss::Loss;
 use crate::reporting::progress::Progress;
@@ -39,18 +38,13 @@ pub trait QueryStore: Send + Sync {
     async fn workspace(&self, workspace: &WorkspaceId) -> Result<Option<Workspace>>;
 
     /// Lists workspaces that were set or have endpoints, in byte order: at most `limit` ids that contain `query`.
-    async fn workspaces(&self, seek: Seek<&WorkspaceId>, query: Option<&str>, limit: usize)
-    -> Result<Vec<WorkspaceId>>;
-
-    /// Like [`Self::workspaces`], but [skips](super::damage) partitions that fail.
-    async fn readable_workspaces(
+    /// It [skips](super::damage) partitions that fail.
+    async fn workspaces(
         &self,
         seek: Seek<&WorkspaceId>,
         query: Option<&str>,
         limit: usize,
-    ) -> Result<Readable<Vec<WorkspaceId>>> {
-        self.workspaces(seek, query, limit).await.map(Readable::complete)
-    }
+    ) -> Result<Readable<Vec<WorkspaceId>>>;
 
     /// Returns the counters of the whole store, and lists of endpoints that need attention, with at most `limit` each.
     /// Endpoints that were deleted or enabled a moment ago may still be listed.
@@ -58,29 +52,20 @@ pub trait QueryStore: Send + Sync {
 
     /// Finds at most `limit` endpoints that have this id, or whose URL contains the text, in no particular order. It
     /// reads the configurations of all endpoints.
-    async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>>;
-
-    /// Like [`Self::find_endpoints`], but looks only into this part of the URLs, and skips the parts of the store that fail.
-    async fn find_readable_endpoints(
+    /// It looks only into this part of the URLs, and skips the parts of the store that fail.
+    async fn find_endpoints(
         &self,
         text: &str,
         url_part: UrlPart,
         limit: usize,
     ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>>;
 
-    /// Runs one step of a [search](super::search) through the workspaces that were set or have endpoints. The default
-    /// is for a store that has no search, and refuses.
-    async fn search(&self, _search: &Search) -> Result<Found> {
-        Err(StoreError::Refused("this store has no search".to_owned()))
-    }
+    /// Runs one step of a [search](super::search) through the workspaces that were set or have endpoints.
+    async fn search(&self, search: &Search) -> Result<Found>;
 
     /// Finds the workspaces that received an event with this id within the dedupe window, in no particular order.
-    async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>>;
-
-    /// Like [`Self::find_event`], but skips partitions that fail.
-    async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
-        self.find_event(event).await.map(Readable::complete)
-    }
+    /// It skips partitions that fail.
+    async fn find_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>>;
 
     /// Returns the generation of a workspace's tokens, which is 0 until they are revoked. It outlives the workspace.
     async fn token_generation(&self, workspace: &WorkspaceId) -> Result<u64>;
@@ -98,12 +83,8 @@ pub trait QueryStore: Send + Sync {
     /// Returns an endpoint.
     async fn endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Endpoint>>;
 
-    /// Returns the endpoints that have these external ids, in the given order. The default reads all endpoints.
-    async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>> {
-        let endpoints = self.endpoints(workspace).await?;
-        let with = |id: &str| endpoints.iter().find(|endpoint| endpoint.config.external_id.as_deref() == Some(id));
-        Ok(ids.iter().map(|id| with(id).map(|endpoint| endpoint.id.clone())).collect())
-    }
+    /// Returns the endpoints that have these external ids, in the given order.
+    async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>>;
 
     /// Returns the current use of a workspace's error quota.
     async fn quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse>;
@@ -120,28 +101,17 @@ pub trait QueryStore: Send + Sync {
         limit: usize,
     ) -> Result<Vec<Attempt>>;
 
-    /// Returns what an endpoint has lost in its last outage with a loss. The default says that nothing is known.
-    #[doc(hidden)]
-    async fn loss(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<Option<Loss>> {
-        Ok(None)
-    }
+    /// Returns what an endpoint has lost in its last outage with a loss.
+    async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>>;
 
-    /// Returns how an endpoint's backlog has changed lately, if maintenance has measured it. The default has not.
-    #[doc(hidden)]
-    async fn progress(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<Option<Progress>> {
-        Ok(None)
-    }
+    /// Returns how an endpoint's backlog has changed lately, if maintenance has measured it.
+    async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>>;
 
-    /// The partition that has a workspace. The default does not know it.
-    #[doc(hidden)]
-    fn workspace_partition(&self, _workspace: &WorkspaceId) -> Option<Partition> {
-        None
-    }
+    /// The partition that has a workspace.
+    fn workspace_partition(&self, workspace: &WorkspaceId) -> Option<Partition>;
 
-    /// Returns how far back the attempts log reaches. The default says that nothing is known.
-    async fn log_reach(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<LogReach> {
-        Ok(LogReach::default())
-    }
+    /// Returns how far back the attempts log reaches.
+    async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach>;
 
     /// Returns at most `limit` lanes of an endpoint whose first event has failed in its current retry cycle and is
     /// being retried. The lanes with the most events come first, those with the same number in the order of their ids.
@@ -161,39 +131,18 @@ pub trait QueryStore: Send + Sync {
     ) -> Result<History>;
 
     /// Returns those of some ascending numbers whose events are in a lane. Callers pass at most
-    /// [`PAGE_ROWS_MAX`](super::PAGE_ROWS_MAX). The default reads the history of each.
-    #[doc(hidden)]
-    async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>> {
-        let mut waiting = Vec::new();
-        for seq in numbers {
-            let events = self.history(workspace, endpoint, seq.saturating_sub(1), 1).await?.events;
-            if events.iter().any(|event| event.seq == *seq && event.state == EventState::Waiting) {
-                waiting.push(*seq);
-            }
-        }
-        Ok(waiting)
-    }
+    /// [`PAGE_ROWS_MAX`](super::PAGE_ROWS_MAX).
+    async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>>;
 
     /// Returns the drops of the events with an id, in the order of their numbers: those that [`Self::history`] knows, and the
-    /// one in the dropped list. The default knows none.
-    #[doc(hidden)]
-    async fn drops_of(
-        &self,
-        _workspace: &WorkspaceId,
-        _endpoint: &EndpointId,
-        _event: &EventId,
-    ) -> Result<Vec<PastDrop>> {
-        Ok(Vec::new())
-    }
+    /// one in the dropped list.
+    async fn drops_of(&self, workspace: &WorkspaceId, endpoint: &EndpointId, event: &EventId) -> Result<Vec<PastDrop>>;
 
     /// Returns the statistics of the last 24 hours, oldest first. Hours without attempts are left out.
     async fn stats(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<HourStats>>;
 
     /// Returns what an endpoint's conditions did in the last 24 hours, oldest first. Hours without counts are left out.
-    /// The default is for a store that keeps no such counts.
-    async fn condition_hours(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<Vec<ConditionHour>> {
-        Ok(Vec::new())
-    }
+    async fn condition_hours(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<ConditionHour>>;
 
     /// Returns at most `limit` dropped events that can still be resent, in the order of their numbers.
     async fn dropped(
@@ -228,81 +177,39 @@ pub trait QueryStore: Send + Sync {
     ///
     /// It searches resent events that wait first, then the kept payloads of delivered events, then dropped, current and
     /// waiting events. If several events have the id, it returns the delivered one with the highest number, or the one
-    /// with the lowest number. A search for an id that does not exist examines all waiting events, in bounded steps.
-    async fn locate_event(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Option<LocatedEvent>>;
-
-    /// Like [`Self::locate_event`], but it examines only a part of the backlog. The default examines all of it.
-    #[doc(hidden)]
+    /// with the lowest number. A search for an id that does not exist examines the waiting events within `scope`, in bounded steps.
     async fn look_up(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         event: &EventId,
-        _scope: Scope,
-    ) -> Result<Lookup> {
-        self.locate_event(workspace, endpoint, event).await.map(Lookup::of)
-    }
+        scope: Scope,
+    ) -> Result<Lookup>;
 
     /// Finds the events of a contact among the [oldest](super::scans::CONTACT_EVENTS_MAX) that wait in each lane.
-    /// The default reaches none.
-    #[doc(hidden)]
     async fn waiting_of_contact(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
-        _contact: ContactHash,
-    ) -> Result<Matches> {
-        let left = self.endpoint(workspace, endpoint).await?.map_or(0, |endpoint| endpoint.backlog_events);
-        Ok(Matches { events: Vec::new(), left })
-    }
+        contact: ContactHash,
+    ) -> Result<Matches>;
 
-    /// Returns the event with an id from the dropped list. The default knows none.
-    #[doc(hidden)]
+    /// Returns the event with an id from the dropped list.
     async fn dropped_event(
         &self,
-        _workspace: &WorkspaceId,
-        _endpoint: &EndpointId,
-        _event: &EventId,
-    ) -> Result<Option<DroppedEvent>> {
-        Ok(None)
-    }
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<DroppedEvent>>;
 
-    /// Returns the number of the event that [`locate_event`](Self::locate_event) finds, if it waits. An erased event that
+    /// Returns the number of the event that [`look_up`](Self::look_up) finds, if it waits. An erased event that
     /// waits is found too. For a resent one, the result is the [first number](super::history::first_seq) of its id.
+    /// It searches for at most `time_max`, and the next call continues.
     async fn waiting_seq(
         &self,
-        _workspace: &WorkspaceId,
-        _endpoint: &EndpointId,
-        _event: &EventId,
-    ) -> Result<Option<u64>> {
-        Err(StoreError::Refused("this store cannot find the number of an event".to_owned()))
-    }
-
-    /// Like [`Self::waiting_seq`], but it searches only for this long, and the next call continues.
-    /// The default searches everything.
-    #[doc(hidden)]
-    async fn waiting_seq_within(
-        &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         event: &EventId,
-        _time_max: Duration,
-    ) -> Result<Lookup<u64>> {
-        Ok(self.waiting_seq(workspace, endpoint, event).await?.map_or(Lookup::Absent, Lookup::Found))
-    }
-
-    /// Finds an event whose payload the endpoint still has, as [`locate_event`](Self::locate_event) does.
-    async fn payload(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Option<QueuedEvent>> {
-        Ok(self.locate_event(workspace, endpoint, event).await?.map(|located| located.event))
-    }
+        time_max: Duration,
+    ) -> Result<Lookup<u64>>;
 }

@@ -10,7 +10,6 @@ use crate::store::records::Config;
 
 /// An event in a lane.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct QueuedEvent {
     pub id: EventId,
     pub event_type: EventType,

@@ -18,12 +18,12 @@ use crate::attempts::batch::{BatchLabel, BatchLimits, BatchVerdict};
 use crate::attempts::endpoint_status::EndpointStatus;
 use crate::attempts::health::Health;
 use crate::attempts::remark::Remark;
-use crate::clock::millis;
 use crate::credentials::client_certificate::ClientCertificate;
 use crate::credentials::receiver_auth::ReceiverAuth;
 use crate::credentials::signing::{Secrets, SignedBy, SigningKey};
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, LaneId};
 use crate::names;
+use crate::process::clock::millis;
 use crate::reporting::notice::{DisableReason, DropReason};
 use crate::routing::conditions::Conditions;
 use crate::settings::body_format::BodyFormat;
@@ -69,7 +69,6 @@ pub struct Retention {
 
 impl Retention {
     /// How long the archive can send the workspace's events again. `None` if it has no payloads.
-    #[doc(hidden)]
     pub fn archived_for(self, policy: &Policy) -> Option<Duration> {
         let archive = policy.archive?;
         (!self.deletes_payloads).then(|| self.log_age(archive.retention))
@@ -103,7 +102,6 @@ pub struct Config {
     /// A note by the owner.
     pub description: String,
     /// Texts by name, which only the API's clients use.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,
     /// The number of lanes, from 1 to 64.
@@ -140,22 +138,18 @@ pub struct Config {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_seconds: Option<u32>,
     /// Whether it gets events, or messages for a chat service.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BodyFormat::is_json")]
     pub format: BodyFormat,
     /// The language of these messages.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub locale: Option<String>,
     /// The last version with a chat format before the endpoint returned to JSON.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chat_until_version: Option<u64>,
     /// Whether the endpoint is created disabled. It says nothing about its status afterwards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub starts_disabled: bool,
     /// Whether it has the id of an endpoint that was lost. The archive's rows from before have another `contact_key`.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_restored_id: bool,
     /// Whether the URL still has to answer a challenge. Such an endpoint is created disabled.
@@ -179,7 +173,6 @@ pub const PAST_URLS_MAX: usize = 20;
 
 /// A URL that an endpoint had.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct PastUrl {
     /// The last version of the configuration with this URL.
     pub until_version: u64,
@@ -224,7 +217,6 @@ impl Config {
     }
 
     /// About how much memory this takes. Its JSON stands for all that its fields point to.
-    #[doc(hidden)]
     pub fn memory_bytes(&self) -> usize {
         size_of::<Self>() + 2 * serde_json::to_vec(self).map_or(0, |json| json.len())
     }
@@ -273,7 +265,6 @@ impl Config {
 
 /// The current state of an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Endpoint {
     pub id: EndpointId,
     pub config: Config,
@@ -332,7 +323,6 @@ const OVERDUE_AFTER_MS: u64 = 2_000;
 
 impl Endpoint {
     /// Whether its next attempt should have begun. An egress outage concerns such endpoints.
-    #[doc(hidden)]
     pub fn is_overdue(&self, now_ms: u64) -> bool {
         let (EndpointStatus::Enabled, Some(oldest_ms)) = (self.status(), self.oldest_ms) else { return false };
         let mut due_ms = oldest_ms;
@@ -361,7 +351,6 @@ impl Endpoint {
 
 /// Why and since when an endpoint is disabled.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Disabled {
     pub reason: DisableReason,
     /// The time, in Unix milliseconds of the store's clock.
@@ -402,7 +391,6 @@ pub struct QuotaUse {
 ///
 /// Of older deliveries and skipped events, the log keeps only a [summary](AttemptRow::summary).
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct AttemptRow {
     pub event_id: EventId,
     pub event_type: EventType,
@@ -426,7 +414,6 @@ pub struct AttemptRow {
     /// One line about how the attempt was made or ended. It may be empty.
     pub detail: String,
     /// What the detail says, as types, beginning with the cause of a failure. Empty if only the text is known.
-    #[doc(hidden)]
     pub remarks: Vec<Remark>,
     /// Whether the request was sent again on a new connection, within the same attempt.
     pub reconnected: bool,
@@ -445,12 +432,10 @@ pub struct AttemptRow {
     /// release that sent it split fewer failures.
     pub kept_whole: bool,
     /// The rules that were applied to a failed attempt or an automatic try. `None` for other rows.
-    #[doc(hidden)]
     pub applied: Option<Applied>,
 }
 
 /// The rules that were applied to an attempt.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Applied {
     /// The worker records these. A summary lacks them.
@@ -470,7 +455,6 @@ names! {
     /// What an attempt meant for its event, at that moment.
     ///
     /// The names are stored, and shown in the API.
-    #[doc(hidden)]
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
     pub enum Consequence {
         /// Another attempt was planned.
@@ -485,7 +469,6 @@ names! {
 }
 
 /// The limits under which an attempt was made. The settings can change afterwards.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AppliedLimits {
     pub timeout_ms: u64,
@@ -515,13 +498,11 @@ impl AttemptRow {
     }
 
     /// The limits of the attempt, if the row has them.
-    #[doc(hidden)]
     pub fn limits(&self) -> Option<AppliedLimits> {
         self.applied?.limits
     }
 
     /// The timeout of the attempt, if the row has it.
-    #[doc(hidden)]
     pub fn timeout(&self) -> Option<Duration> {
         match (self.limits(), self.remarks.first()) {
             (Some(applied), _) => Some(Duration::from_millis(applied.timeout_ms)),
@@ -579,7 +560,6 @@ impl Attempt {
     }
 
     /// What it meant for its event. `None` for a usual delivery, and if an earlier release has not recorded it.
-    #[doc(hidden)]
     pub fn consequence(&self) -> Option<Consequence> {
         let shows_retry = self.next_attempt_ms.is_some() || self.row.is_split();
         self.row.applied.and_then(|applied| applied.consequence).or(shows_retry.then_some(Consequence::Retry))
@@ -612,7 +592,6 @@ pub struct HourStats {
 
 /// A dropped event that can still be resent.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct DroppedEvent {
     /// The number of the event at its endpoint, which gives the original order.
     pub seq: u64,
@@ -641,28 +620,8 @@ pub enum ResendFrom {
     Kept,
 }
 
-/// What [`AdminStore::switch`](super::AdminStore::switch) does to an endpoint.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Switch {
-    /// Enable it.
-    Enable {
-        /// Whether the waiting events are dropped first.
-        discard: bool,
-    },
-    /// Disable it manually.
-    Disable,
-}
-
-/// The result of [`AdminStore::switch`](super::AdminStore::switch).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Switched {
-    /// What has changed.
-    pub change: StatusChange,
-    /// The number of events that were dropped.
-    pub discarded: u64,
-}
-
-/// What has changed about the status of an endpoint.
+/// What has changed about the status of an endpoint. Reading the endpoint before cannot tell that: the error quota, a
+/// recovery or another request may come in between.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StatusChange {
     /// It had this status already.

@@ -3,7 +3,6 @@
 //! The store only keeps the record of a replay. A deliverer moves the events
 //! (`deliver::replays`), so a replay continues when a process ends.
 
-#[doc(hidden)]
 pub mod pacer;
 mod selection;
 
@@ -12,17 +11,14 @@ use std::ops::Range;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
 pub use self::selection::{Selection, StoredCopy};
 use super::Result;
-use super::event_state::Origin;
 use super::history::EventState;
 use super::journal::Gap;
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use crate::reporting::notice::DropReason;
 
 /// The number of ids whose waiting copies one call looks for.
-#[doc(hidden)]
 pub const COPY_IDS_MAX: usize = 100;
 
 /// Keeps the last replay of each endpoint, and knows the events that can be resent.
@@ -40,43 +36,26 @@ pub trait ReplayStore: Send + Sync {
 
     /// Returns at most `limit` events with a number above `after` that can be resent, in the order of their numbers:
     /// dropped events, and delivered and skipped ones whose payload is kept.
-    async fn resendable(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        after: u64,
-        limit: usize,
-    ) -> Result<Vec<ResendableEvent>>;
-
-    /// The same, with what tells copies from other events with their id. The default does not know that.
-    #[doc(hidden)]
     async fn stored_copies(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         after: u64,
         limit: usize,
-    ) -> Result<Vec<StoredCopy>> {
-        let events = self.resendable(workspace, endpoint, after, limit).await?;
-        Ok(events.into_iter().map(|event| StoredCopy { event, origin: Origin::Unknown }).collect())
-    }
+    ) -> Result<Vec<StoredCopy>>;
 
     /// Returns the resent copies with these ids that are in a lane, in the order of their numbers. Callers pass at most
-    /// [`COPY_IDS_MAX`]. The default knows none.
-    #[doc(hidden)]
+    /// [`COPY_IDS_MAX`].
     async fn waiting_copies(
         &self,
-        _workspace: &WorkspaceId,
-        _endpoint: &EndpointId,
-        _ids: &[EventId],
-    ) -> Result<Vec<StoredCopy>> {
-        Ok(Vec::new())
-    }
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        ids: &[EventId],
+    ) -> Result<Vec<StoredCopy>>;
 }
 
 /// An event that can be resent, without its body.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct ResendableEvent {
     /// The number of the event at its endpoint.
     pub seq: u64,
@@ -91,7 +70,6 @@ pub struct ResendableEvent {
 
 /// A replay.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Replay {
     /// Increases by one with each change, also when another replay takes its place.
     pub version: u64,
@@ -112,18 +90,15 @@ pub struct Replay {
     /// period instead.
     pub until: u64,
     /// The times within its period of which the archive may lack events, as far as they are known.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gaps: Vec<Gap>,
     /// The events that a running replay from the store has counted.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Selection::is_absent")]
     pub selection: Selection,
 }
 
 impl Replay {
     /// The replay once it has examined all events of the store: it is done, or goes on with the archive.
-    #[doc(hidden)]
     #[must_use]
     pub fn after_the_store(self) -> Self {
         let selection = Selection::default();
@@ -137,7 +112,6 @@ impl Replay {
 /// Whether a replay is running.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum ReplayState {
     Running,
     Done,
@@ -164,19 +138,15 @@ pub struct ReplayFilter {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub archive: bool,
     /// With `archive`, the events that the endpoint wants today and that were not routed to it.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub missed: bool,
     /// Whether the events that the owner has skipped or discarded are left out.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub exclude_discarded: bool,
     /// Events that were delivered, skipped or dropped before this time, in Unix milliseconds.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ended_before_ms: Option<u64>,
     /// Without `archive`, the time from which the events come from the archive. The older ones of the store are sent first.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub archive_since_ms: Option<u64>,
 }
@@ -188,7 +158,6 @@ impl ReplayFilter {
     }
 
     /// The filter of the events that come from the archive, if any do.
-    #[doc(hidden)]
     pub fn archived_part(&self) -> Option<Self> {
         if !self.archive && self.archive_since_ms.is_none() {
             return None;
@@ -199,7 +168,6 @@ impl ReplayFilter {
 
     /// Whether an event with a [decided](super::event_state::decide) state is selected. One that waits is sent anyway, and
     /// one whose state is unknown matches no condition on the state.
-    #[doc(hidden)]
     pub fn matches_in(&self, event: ResendableEvent, state: Option<(EventState, u64)>) -> bool {
         let dropped = match state {
             Some((EventState::Waiting, _)) => return false,

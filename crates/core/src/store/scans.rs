@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use super::history::PastEvent;
 use super::queue_place::LocatedEvent;
-use super::records::Switched;
+use super::records::StatusChange;
 
 /// A search for a contact examines this many waiting events of a lane.
 pub const CONTACT_EVENTS_MAX: usize = 500;
@@ -78,7 +78,9 @@ pub struct Discard {
 /// The result of enabling an endpoint within a time limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Enabling {
-    pub switched: Switched,
+    pub change: StatusChange,
+    /// The number of events that were dropped.
+    pub discarded: u64,
     /// Whether the store is still discarding. It enables the endpoint afterwards.
     pub is_pending: bool,
 }

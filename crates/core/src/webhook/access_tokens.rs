@@ -31,10 +31,8 @@ pub struct AccessTokens {
     /// The result of the last fetch.
     pub last: Mutex<Option<FetchedToken>>,
     /// Why the last fetch has failed, as a type. It is only used while `last` is locked.
-    #[doc(hidden)]
     pub last_cause: Mutex<Option<Remark>>,
     /// How far the connection of the last fetch got.
-    #[doc(hidden)]
     pub last_reach: Mutex<Reach>,
     /// Not part of `last`, because it is read during a fetch.
     shortage: parking_lot::Mutex<Option<Shortage>>,

@@ -7,7 +7,6 @@
 //! The libraries of Standard Webhooks sign the request's header `webhook-challenge` instead. That header has another random
 //! text, because a server that sends back the headers would return it.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -18,11 +17,11 @@ use subtle::ConstantTimeEq as _;
 
 use super::prepared_endpoints::Purpose;
 use super::sign::{KeyPair, Secret};
-use super::{PreparedEndpoints, Sender, for_owner, probe};
+use super::{PreparedEndpoints, for_owner, probe};
 use crate::attempts::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed, SuccessRule};
-use crate::clock::millis;
 use crate::ids::{EventId, EventType, LaneId};
 use crate::parsing::masking::Mask;
+use crate::process::clock::millis;
 use crate::settings::body_format::BodyFormat;
 use crate::store::lease::Lease;
 use crate::store::queued_event::QueuedEvent;
@@ -60,22 +59,6 @@ pub struct Unconfirmed {
 ///
 /// If a resource of this process was not available in time.
 pub async fn send(
-    sender: Arc<dyn Sender>,
-    success: SuccessRule,
-    lane: LaneId,
-    endpoint: Endpoint,
-    at: Duration,
-    begin_by: Duration,
-) -> Result<Result<(), Unconfirmed>, Postponed> {
-    send_with(PreparedEndpoints::new(sender), success, lane, endpoint, at, begin_by).await
-}
-
-/// The same through `endpoints`, which can have a custom signature.
-///
-/// # Errors
-///
-/// As for [`send`].
-pub async fn send_with(
     endpoints: PreparedEndpoints,
     success: SuccessRule,
     lane: LaneId,

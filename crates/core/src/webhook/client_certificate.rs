@@ -10,10 +10,10 @@ use x509_cert::Certificate;
 use x509_cert::der::Decode as _;
 use x509_cert::spki::SubjectPublicKeyInfoRef;
 
-use crate::clock::{millis, rfc3339};
 use crate::credentials::client_certificate::ClientCertificate;
 use crate::parsing::text::one_line;
-use crate::sha256;
+use crate::process::clock::{millis, rfc3339};
+use crate::security::sha256;
 
 /// The longest chain and the longest private key, in characters. The largest keys that are supported have 3,300.
 pub const PEM_CHARS_MAX: usize = 16 * 1024;
@@ -111,7 +111,6 @@ fn read_key(pem: &str) -> Result<Arc<dyn SigningKey>, CertificateProblem> {
 }
 
 /// When a certificate in DER expires, as Unix time. `None` if it cannot be read.
-#[doc(hidden)]
 pub fn valid_until(der: &[u8]) -> Option<std::time::Duration> {
     Some(Certificate::from_der(der).ok()?.tbs_certificate.validity.not_after.to_unix_duration())
 }

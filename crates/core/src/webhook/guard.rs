@@ -86,7 +86,6 @@ pub enum UrlProblem {
     Fragment,
     /// The port is not allowed.
     #[error("port {port} is not allowed for endpoints; use {allowed}")]
-    #[allow(missing_docs, reason = "the names say it")]
     Port { port: u16, allowed: AllowedPorts },
     /// The host is a forbidden IP address.
     #[error("the URL's host is {0}; use a public one, or ask the operator to add it to RECADERO_ALLOW_NETS")]

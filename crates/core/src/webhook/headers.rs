@@ -31,7 +31,6 @@ const SHORT_VALUES_BYTES: usize = 128;
 
 /// The data of an attempt from which its headers are built.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct HeaderInput<'a> {
     pub event: &'a EventId,
     pub event_type: &'a EventType,

@@ -7,8 +7,8 @@ use url::Url;
 use super::owner_view::for_owner;
 use crate::advice::cause::{Cause, Exchange};
 use crate::attempts::attempt::{FinishedAttempt, Outcome};
-use crate::clock::millis;
 use crate::parsing::masking::mask_response;
+use crate::process::clock::millis;
 use crate::store::lease::Lease;
 use crate::store::records::{AttemptRow, Config};
 

@@ -16,8 +16,8 @@ use super::sign::Secret;
 use super::{BEGIN_WITHIN, Request, Sender, chat_body, for_owner, status_with_code};
 use crate::attempts::attempt::{FinishedAttempt, Postponed, SuccessRule};
 use crate::attempts::remark::Remark;
-use crate::clock::Clock;
 use crate::ids::{EventId, EventType, WorkspaceId};
+use crate::process::clock::Clock;
 use crate::reporting::notice::Channel;
 use crate::store::notice_urls::NoticeUrl;
 
@@ -46,7 +46,6 @@ pub struct PostFailure {
     /// One line for the owner and for the log.
     pub detail: String,
     /// What the detail says, as types. Empty if only the text is known.
-    #[doc(hidden)]
     pub remarks: Vec<Remark>,
     /// How long the receiver asks to wait.
     pub retry_after: Option<Duration>,
@@ -124,9 +123,16 @@ impl NoticePost {
             resend: false,
         });
         let begin_by = clock.monotonic() + BEGIN_WITHIN;
-        let request =
-            Request { workspace: workspace.clone(), begin_by, url: Arc::new(url), body, headers, tokens: None };
-        let attempted = sender.send_under(request, SuccessRule::Any2xx).await?;
+        let request = Request {
+            workspace: workspace.clone(),
+            begin_by,
+            url: Arc::new(url),
+            body,
+            headers,
+            tokens: None,
+            success: SuccessRule::Any2xx,
+        };
+        let attempted = sender.send(request).await?;
         Ok(match attempted.status() {
             Some(status) if SuccessRule::Any2xx.accepts(status) => Ok(status),
             Some(status) => Err(PostFailure::of_response(channel, status, &attempted)),

@@ -23,14 +23,13 @@ use super::sign::{KeyPair, Secret};
 use super::{Request, Sender, authorization, chat_body};
 use crate::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
 use crate::attempts::remark::Remark;
-use crate::clock::millis;
-use crate::credentials::custom_signature::CustomSignature;
 use crate::credentials::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
 use crate::credentials::receiver_auth::ReceiverAuth;
 use crate::events::chat_message::Occasion;
 use crate::events::event_types::EventTypes;
 use crate::ids::EndpointId;
 use crate::parsing::masking::Mask;
+use crate::process::clock::millis;
 use crate::settings::policy::Policy;
 use crate::settings::success::SuccessRule;
 use crate::store::lease::Lease;
@@ -44,9 +43,7 @@ const ENDPOINTS_MAX: NonZeroUsize = NonZeroUsize::new(20_000).expect("it is not 
 pub struct PreparedEndpoints {
     endpoints: Arc<Mutex<Endpoints>>,
     sender: Arc<dyn Sender>,
-    signature: Option<Arc<CustomSignature>>,
-    /// Without it, every attempt has the time limit of `sender`.
-    policy: Option<Arc<Policy>>,
+    policy: Arc<Policy>,
     event_types: Arc<EventTypes>,
 }
 
@@ -81,28 +78,10 @@ struct PreparedEndpoint {
 }
 
 impl PreparedEndpoints {
-    /// Starts with no endpoints. Requests go through `sender`.
-    pub fn new(sender: Arc<dyn Sender>) -> Self {
-        Self::with_event_types(sender, Arc::new(EventTypes::new([])))
-    }
-
-    /// The same with the catalogue that has the messages for chat channels.
-    #[doc(hidden)]
-    pub fn with_event_types(sender: Arc<dyn Sender>, event_types: Arc<EventTypes>) -> Self {
+    /// Starts with no endpoints. Requests go through `sender`. The catalogue has the messages for chat channels.
+    pub fn new(sender: Arc<dyn Sender>, policy: Arc<Policy>, event_types: Arc<EventTypes>) -> Self {
         let endpoints = Endpoints { plain: LruCache::sparse(ENDPOINTS_MAX), stateful: LruCache::sparse(ENDPOINTS_MAX) };
-        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender, signature: None, policy: None, event_types }
-    }
-
-    /// Adds a custom signature to all requests.
-    #[must_use]
-    pub fn with_signature(self, signature: Option<Arc<CustomSignature>>) -> Self {
-        Self { signature, ..self }
-    }
-
-    /// Adds the custom signature and the `User-Agent` of a policy, and gives endpoints their own time limits up to its maximum.
-    #[must_use]
-    pub fn with_policy(self, policy: &Policy) -> Self {
-        Self { signature: policy.signature.clone(), policy: Some(Arc::new(policy.clone())), ..self }
+        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender, policy, event_types }
     }
 
     /// The configuration from which an endpoint was prepared. `None` if the endpoint is not prepared.
@@ -110,22 +89,15 @@ impl PreparedEndpoints {
         self.endpoints.lock().get(endpoint).map(|endpoint| endpoint.config.clone())
     }
 
-    /// Attempts the event of a lease. `at` is the Unix time at which the attempt begins. The attempt may wait for a
+    /// Attempts the event of a lease, or a batch that begins with it.
+    ///
+    /// `at` is the Unix time at which the attempt begins. The attempt may wait for a
     /// resource of this process until `begin_by`, in monotonic time.
     ///
     /// # Errors
     ///
     /// If the resource was not available by then.
-    pub async fn send(&self, lease: &Lease, at: Duration, begin_by: Duration) -> Result<FinishedAttempt, Postponed> {
-        self.send_with(lease, None, Purpose::Delivery, at, begin_by).await
-    }
-
-    /// The same with a batch that begins with this event, if there is one.
-    ///
-    /// # Errors
-    ///
-    /// As for [`Self::send`].
-    pub async fn send_in(
+    pub async fn send(
         &self,
         lease: &Lease,
         batch: Option<&Batch>,
@@ -175,7 +147,7 @@ impl PreparedEndpoints {
             custom_headers: &endpoint.custom_headers,
             resend: event.resend,
         };
-        let signature = self.signature.as_deref().map(|signature| signature.for_url(&endpoint.config.url));
+        let signature = self.policy.signature.as_deref().map(|signature| signature.for_url(&endpoint.config.url));
         let signature = signature.as_deref().zip(Some(&lease.lane.workspace));
         let mut headers =
             headers::build_with(&input, signature, batch.map(|batch| batch.label), event.original_of(lease.seq));
@@ -188,17 +160,15 @@ impl PreparedEndpoints {
             Purpose::Test => test_header(&lease.config),
             Purpose::Challenge(value) => Some((WEBHOOK_CHALLENGE, value)),
         };
-        let agent = self.policy.as_ref().and_then(|policy| Some((USER_AGENT, policy.user_agent.clone()?)));
+        let agent = self.policy.user_agent.clone().map(|agent| (USER_AGENT, agent));
         for (name, value) in header.into_iter().chain(agent) {
             headers.insert(name, value);
         }
         let workspace = lease.lane.workspace.clone();
         let (url, body, tokens) = (endpoint.url.clone(), body.clone(), endpoint.tokens.clone());
-        let request = Request { workspace, begin_by, url, body, headers, tokens };
-        let mut attempted = match &self.policy {
-            Some(policy) => endpoint.sender.send_under(request, lease.config.success_under(policy)).await?,
-            None => endpoint.sender.send(request).await?,
-        };
+        let success = lease.config.success_under(&self.policy);
+        let request = Request { workspace, begin_by, url, body, headers, tokens, success };
+        let mut attempted = endpoint.sender.send(request).await?;
         if let AttemptResult::Response { status, excerpt } = &mut attempted.result {
             *status = lease.config.format.status_of(*status, excerpt);
             // The log keeps no chat messages.
@@ -223,10 +193,7 @@ impl PreparedEndpoints {
             return Ok(endpoint.clone());
         }
         let sender = self.sender_for(&lease.config);
-        let success = match &self.policy {
-            Some(policy) => lease.config.success_under(policy),
-            None => lease.config.success.unwrap_or(SuccessRule::Exactly200),
-        };
+        let success = lease.config.success_under(&self.policy);
         let endpoint = Arc::new(PreparedEndpoint::new(&lease.lane.endpoint, &lease.config, &sender, success)?);
         endpoints.insert(lease.lane.endpoint.clone(), endpoint.clone());
         Ok(endpoint)
@@ -234,9 +201,9 @@ impl PreparedEndpoints {
 
     /// A sender with the time limit of an endpoint.
     fn sender_for(&self, config: &Config) -> Arc<dyn Sender> {
-        if let Some(policy) = &self.policy
-            && config.timeout_under(policy) != policy.timeout
-            && let Some(sender) = self.sender.with_timeout(config.timeout_under(policy))
+        let timeout = config.timeout_under(&self.policy);
+        if timeout != self.policy.timeout
+            && let Some(sender) = self.sender.with_timeout(timeout)
         {
             return sender;
         }

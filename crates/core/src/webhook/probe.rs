@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use http::{HeaderName, HeaderValue};
 
+use super::PreparedEndpoints;
 use super::batch::Batch;
 use super::header_names::X_WEBHOOK_TEST;
 use super::log_row::test_row;
 use super::prepared_endpoints::Purpose;
-use super::{PreparedEndpoints, Sender};
 use crate::attempts::attempt::{Outcome, Postponed, SuccessRule};
 use crate::ids::LaneId;
 use crate::store::lease::{Lease, Pool, ReadAhead, Token};
@@ -26,23 +26,6 @@ use crate::store::records::{AttemptRow, Config, Endpoint};
 ///
 /// If a resource of this process was not available in time.
 pub async fn probe(
-    sender: Arc<dyn Sender>,
-    success: SuccessRule,
-    lane: LaneId,
-    endpoint: Endpoint,
-    event: QueuedEvent,
-    at: Duration,
-    begin_by: Duration,
-) -> Result<AttemptRow, Postponed> {
-    probe_with(PreparedEndpoints::new(sender), success, lane, endpoint, event, at, begin_by).await
-}
-
-/// The same through `endpoints`, which can have a custom signature.
-///
-/// # Errors
-///
-/// As for [`probe`].
-pub async fn probe_with(
     endpoints: PreparedEndpoints,
     success: SuccessRule,
     lane: LaneId,

@@ -37,12 +37,8 @@ pub fn body(attempt: &Attempt, event: &QueuedEvent) -> Option<Bytes> {
 }
 
 /// The headers of an attempt. `event` is `None` if its payload is no longer kept.
-pub fn headers(endpoint: &EndpointId, attempt: &Attempt, event: Option<&QueuedEvent>, config: &Config) -> HeaderMap {
-    headers_with(None, endpoint, attempt, event, config)
-}
-
-/// The same with a custom signature, which can name the workspace.
-pub fn headers_with(
+/// A custom signature can name the workspace.
+pub fn headers(
     signature: Option<(&CustomSignature, &WorkspaceId)>,
     endpoint: &EndpointId,
     attempt: &Attempt,
@@ -135,7 +131,7 @@ mod tests {
         };
         let config = Config { secrets: secrets.clone(), ..Config::for_tests() };
         let attempt = Attempt { number: 1, seq: 1, at_ms: 2_000, next_attempt_ms: None, row };
-        let headers = headers(&EndpointId::trusted("ep_a"), &attempt, Some(&event), &config);
+        let headers = headers(None, &EndpointId::trusted("ep_a"), &attempt, Some(&event), &config);
         let text = |name| headers.get(name).map(|value| value.to_str().unwrap().to_owned());
         let standard = text(header_names::WEBHOOK_SIGNATURE).unwrap_or_default();
         (text(header_names::X_WEBHOOK_SIGNATURE), standard.split_whitespace().count())

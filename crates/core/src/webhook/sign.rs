@@ -17,14 +17,14 @@ use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STAN
 use base64::engine::{DecodePaddingMode, general_purpose};
 use subtle::ConstantTimeEq as _;
 
-use crate::sha256::{Digest, HmacKey};
+use crate::security::sha256::{Digest, HmacKey};
 
 mod custom;
 mod diagnose;
 mod ed25519;
 mod verify;
 
-pub use diagnose::{Context, Diagnosis, KeyPart, Mistake, TOLERANCE, Verdict, diagnose, diagnose_with};
+pub use diagnose::{Context, Diagnosis, KeyPart, Mistake, TOLERANCE, Verdict, diagnose};
 pub use ed25519::{InvalidPrivateKey, KeyPair, private_key};
 pub use verify::{Received, VerificationError};
 

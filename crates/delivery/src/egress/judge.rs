@@ -14,8 +14,8 @@ use recadero_core::attempts::egress::witnesses::{
     KnownWitness, Origin, PASSES_NEEDED, Results, Witness, can_show_outage,
 };
 use recadero_core::attempts::egress::{Cause, Evidence, Fault, Stage, Suspicion, Verdict};
-use recadero_core::clock::Clock;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::Clock;
 use recadero_core::store::Store;
 use recadero_core::store::lease::Lease;
 use recadero_core::webhook::Sender;

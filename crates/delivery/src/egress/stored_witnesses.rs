@@ -49,7 +49,7 @@ impl StoredWitnesses {
     /// Adds the witnesses of these workspaces, and of the next ones in the store. Returns whether the store has further ones.
     pub async fn search(&self, mut workspaces: Vec<WorkspaceId>) -> bool {
         let after = self.searched_until.lock().clone();
-        let page = self.store.readable_workspaces(Seek::after(after.as_ref()), None, WORKSPACES_PER_STEP).await;
+        let page = self.store.workspaces(Seek::after(after.as_ref()), None, WORKSPACES_PER_STEP).await;
         let page = page.unwrap_or_default().found;
         *self.searched_until.lock() = page.get(WORKSPACES_PER_STEP - 1).cloned();
         let has_more = page.len() == WORKSPACES_PER_STEP;

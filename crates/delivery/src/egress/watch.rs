@@ -124,7 +124,6 @@ async fn announce(context: &WorkerContext, own_key: &EphemeralKey, mut majority:
     let members = &context.members;
     let has_lanes = context.postponed.has_waiting();
     store.put(own_key, &majority.to_string(), ANNOUNCED_FOR).await?;
-    let mut is_known = true;
     for other in members.others() {
         let Some(text) = store.get(&cut_off_key(&other)).await? else {
             if has_lanes {
@@ -132,11 +131,7 @@ async fn announce(context: &WorkerContext, own_key: &EphemeralKey, mut majority:
             }
             return Ok(None);
         };
-        match text.parse::<i64>() {
-            Ok(theirs) => majority += theirs,
-            // A process of 0.3.0 writes no number, so nobody knows whether most workspaces are served.
-            Err(_) => is_known = false,
-        }
+        majority += text.parse::<i64>().unwrap_or_default();
     }
     members.stand_aside(false, store).await;
     if !context.postponed.is_empty() {
@@ -144,7 +139,7 @@ async fn announce(context: &WorkerContext, own_key: &EphemeralKey, mut majority:
         let this_minute = EphemeralKey::egress_outage_at(context.components.clock.unix_ms());
         store.put_if_absent(&this_minute, "yes", REMEMBERED_FOR).await?;
     }
-    Ok(Some(if is_known { majority } else { 0 }))
+    Ok(Some(majority))
 }
 
 fn cut_off_key(member: &str) -> EphemeralKey {

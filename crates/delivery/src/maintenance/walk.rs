@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
+use recadero_core::process::clock::millis;
 use recadero_core::store::maintenance::MaintenanceStep;
 
 pub struct Walk {

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use recadero_core::attempts::attempt::Shortage;
-use recadero_core::clock::{Clock, millis};
 use recadero_core::memory_pressure::drain_time::DrainTime;
+use recadero_core::process::clock::{Clock, millis};
 
 /// A shorter time without a poll is no delay.
 const ABSENCE_MIN: Duration = Duration::from_secs(3);

@@ -11,9 +11,9 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::journal::{REPLAY_BACKLOG_MAX, replay_room};
 use recadero_core::store::records::ResendFrom;
@@ -149,10 +149,11 @@ impl Feed {
             if self.has_read_all || self.upcoming.len() >= UPCOMING_EVENTS {
                 break;
             }
-            let events = replays.components.store.resendable(workspace, id, self.read_until, STEP_EVENTS_MAX).await?;
-            self.read_until = events.last().map_or(replay.until, |last| last.seq);
-            self.has_read_all = events.len() < STEP_EVENTS_MAX || self.read_until >= replay.until;
-            for event in events.into_iter().filter(|event| event.seq <= replay.until) {
+            let copies =
+                replays.components.store.stored_copies(workspace, id, self.read_until, STEP_EVENTS_MAX).await?;
+            self.read_until = copies.last().map_or(replay.until, |last| last.event.seq);
+            self.has_read_all = copies.len() < STEP_EVENTS_MAX || self.read_until >= replay.until;
+            for event in copies.into_iter().map(|copy| copy.event).filter(|event| event.seq <= replay.until) {
                 let Some(from) = replay.selection.source_of(&replay.filter, &event) else { continue };
                 let urgent_ms = event.dropped.map_or(0, |(_, dropped_ms)| dropped_ms + patience_ms);
                 self.upcoming.push_back(Upcoming { seq: event.seq, id: event.id, from, urgent_ms });

@@ -1,5 +1,10 @@
 //! Tests of reservations, and of the leases that an append takes with them.
 
+use crate::egress::Egress;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::store::append::ReadyNotifier;
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 mod busy_lanes;
 mod many_deliverers;
 mod quiet_lanes;
@@ -12,14 +17,15 @@ use std::time::Duration;
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Postponed};
-use recadero_core::clock::{Clock, TimeSource};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::{Clock, TimeSource};
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::append::AppendOptions;
-use recadero_core::store::append::{Append, Appender, Part, PermitReservation, PreLease, ReservedPermits};
+use recadero_core::store::append::{
+    Append, AppendOptions, Appender, Part, PermitReservation, PreLease, ReservedPermits,
+};
 use recadero_core::store::lease::{DueQuery, Pool};
 use recadero_core::store::records::{Config, Workspace};
 use recadero_core::store::{AdminStore, LeaseStore, QueryStore};
@@ -91,7 +97,7 @@ impl SchedulerFixture {
         let receiver = Arc::new(Receiver::default());
         let components = Components {
             store: Arc::new(store.clone()),
-            sender: receiver.clone(),
+            egress: Egress { sender: receiver.clone(), judge: None },
             clock: Clock::new(FrozenTime),
             telemetry: Telemetry::default(),
         };
@@ -101,11 +107,12 @@ impl SchedulerFixture {
             policy: Arc::new(policy),
             inflight_max,
             slow_max: 10,
+            event_types: Arc::new(EventTypes::new([])),
             grace: Duration::from_secs(1),
             seed: [1; 32],
         };
         let commits = CommitQueue::new(PARTITIONS, components.clone());
-        let endpoints = PreparedEndpoints::new(receiver.clone());
+        let endpoints = PreparedEndpoints::new(receiver.clone(), Arc::default(), Arc::new(EventTypes::new([])));
         let members = Members::new(own_name, PARTITIONS);
         let (scheduler, waker) = Scheduler::new(&options, components, commits, endpoints, members.clone());
         let shared_store = Arc::new(store.clone());
@@ -165,7 +172,7 @@ fn event(id: &str, lanes: Vec<LaneId>) -> Append {
 async fn append(store: &MemoryStore, id: &str, permits: ReservedPermits) -> Vec<PreLease> {
     let routing_version = store.routing(&lane().workspace).await.unwrap().version;
     let event = Append { routing_version, ..event(id, vec![lane()]) };
-    let leases = store.append(&[event], permits).await.unwrap().pre_leases;
+    let leases = store.append_plainly(&[event], permits).await.unwrap().pre_leases;
     assert_eq!(leases.len(), 1);
     leases
 }
@@ -239,7 +246,7 @@ async fn a_configuration_that_comes_with_the_append_saves_the_claim() {
     let reservation = fixture.waker.reserve(&events).expect("permits are free");
     let options = AppendOptions { unknown_configs: reservation.unknown_configs(), ..AppendOptions::default() };
     assert_eq!(options.unknown_configs, [lane()].into());
-    let appended = fixture.store.append_with(&events, reservation.permits(), &options).await.unwrap();
+    let appended = fixture.store.append(&events, reservation.permits(), &options).await.unwrap();
     reservation.use_configs(appended.configs);
     assert!(reservation.unknown_configs().is_empty());
     reservation.use_pre_leases(appended.pre_leases);
@@ -289,7 +296,7 @@ async fn a_lane_that_waits_for_its_turn_has_no_permit() {
     let lanes = [lane(), LaneId { index: 1, ..lane() }];
     let routing_version = fixture.store.routing(&lane().workspace).await.unwrap().version;
     let event = Append { routing_version, ..event("1", lanes.to_vec()) };
-    fixture.store.append(&[event], ReservedPermits::NONE).await.unwrap();
+    fixture.store.append_plainly(&[event], ReservedPermits::NONE).await.unwrap();
     fixture.scheduler.enqueue_all(Pool::Healthy, lanes.to_vec());
     fixture.scheduler.dispatch();
     let fixture = until_delivered(fixture, "1/2").await;

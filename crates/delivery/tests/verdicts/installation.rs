@@ -1,18 +1,22 @@
 //! Real deliverers on the memory store. Each customer is a workspace with one endpoint.
 
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::settings::success::SuccessRule;
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use recadero_core::clock::{Clock, TimeSource};
 use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
+use recadero_core::process::clock::{Clock, TimeSource};
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::append::{Append, Appender, Part, ReservedPermits};
+use recadero_core::store::append::{Append, Part, ReservedPermits};
 use recadero_core::store::records::{Config, Endpoint, Workspace};
 use recadero_core::store::{AdminStore, QueryStore};
 use recadero_core::webhook::{Request, Sender};
-use recadero_delivery::egress::judged;
+use recadero_delivery::egress::Egress;
 use recadero_delivery::members::Members;
 use recadero_delivery::{Components, Deliverer, Options};
 use recadero_memory::store::MemoryStore;
@@ -112,13 +116,15 @@ impl Installation {
         let stop = CancellationToken::new();
         let members = Members::new(Some(member.clone()), PARTITIONS);
         tokio::spawn(members.clone().send_heartbeats(store.clone(), telemetry.clone(), stop.clone()));
-        let sender = judged(self.network.clone(), store.clone(), self.clock.clone(), &self.policy);
-        let components = Components { store, sender: sender.clone(), clock: self.clock.clone(), telemetry };
+        let egress = Egress::new(self.network.clone(), store.clone(), self.clock.clone(), &self.policy);
+        let sender = egress.sender.clone();
+        let components = Components { store, egress, clock: self.clock.clone(), telemetry };
         let options = Options {
-            seed: recadero_core::sha256::digest(&[member.as_bytes()]),
+            seed: recadero_core::security::sha256::digest(&[member.as_bytes()]),
             member,
             partitions: PARTITIONS,
             policy: self.policy.clone(),
+            event_types: Arc::new(EventTypes::new([])),
             inflight_max: 1024,
             slow_max: 16_384,
             grace: Duration::from_secs(20),
@@ -153,7 +159,7 @@ impl Installation {
             part: Part::WHOLE,
             is_excluded_by_plan: false,
         };
-        self.store.append(&[event], ReservedPermits::NONE).await.is_ok()
+        self.store.append_plainly(&[event], ReservedPermits::NONE).await.is_ok()
     }
 
     /// Sends a test event. Returns whether the customer gets its result.
@@ -165,6 +171,7 @@ impl Installation {
             body: "{}".into(),
             headers: Default::default(),
             tokens: None,
+            success: SuccessRule::Exactly200,
         };
         self.processes[0].sender.send(request).await.is_ok()
     }

@@ -4,11 +4,10 @@
 //! since then. Only the recent ones compete with the archive's. If the archive wins, the older ones are sent ahead of its events.
 
 use recadero_core::store::StoreError;
-use recadero_core::store::format::FORMAT_JOINED_REPLAYS;
 use recadero_core::store::replays::ReplayFilter;
 
 use super::{FurtherBack, ReplayPlan, is_of_dropped};
-use crate::{Cause, Error, Limit, Missing};
+use crate::{Error, Missing};
 
 /// What the store would send.
 pub(crate) struct StoredPlan {
@@ -33,20 +32,9 @@ pub(crate) enum ArchiveReply {
     Unreadable(StoreError),
 }
 
-/// What else the choice depends on.
-#[derive(Clone, Copy)]
-pub(crate) struct Circumstances {
-    /// How many of the endpoint's dropped events the store no longer has.
-    pub dropped_gone: u64,
-    pub storage_format: u64,
-}
-
 /// Returns the plan to offer. Fails if the store has no event, and the archive may have some but cannot be read.
-pub(crate) fn choose(
-    stored: StoredPlan,
-    archive: ArchiveReply,
-    circumstances: Circumstances,
-) -> Result<ReplayPlan, Error> {
+/// `dropped_gone` is how many of the endpoint's dropped events the store no longer has.
+pub(crate) fn choose(stored: StoredPlan, archive: ArchiveReply, dropped_gone: u64) -> Result<ReplayPlan, Error> {
     let mut archived = match archive {
         ArchiveReply::Plan(archived) => *archived,
         ArchiveReply::NoPayloads => return Ok(stored.plan),
@@ -55,7 +43,7 @@ pub(crate) fn choose(
             return Ok(ReplayPlan { missing: Missing::after_failure(error), ..stored.plan });
         }
     };
-    if !is_archive_better(&stored, &archived, circumstances) {
+    if !is_archive_better(&stored, &archived, dropped_gone) {
         // The store never knows that it has all events, so what the archive lacks may be missing from its plan too.
         return Ok(ReplayPlan { missing: archived.plan.missing, ..stored.plan });
     }
@@ -63,13 +51,7 @@ pub(crate) fn choose(
         // The store has counted its events, so an estimate below them is too low.
         archived.plan.events = archived.plan.events.max(stored.recent());
     }
-    if stored.older == 0 {
-        Ok(archived.plan)
-    } else if circumstances.storage_format >= FORMAT_JOINED_REPLAYS {
-        Ok(join(stored, archived))
-    } else {
-        Ok(leave_out_older(&stored, archived))
-    }
+    if stored.older == 0 { Ok(archived.plan) } else { Ok(join(stored, archived)) }
 }
 
 /// What to tell a program that replays from the store. `since_ms` is the beginning of its period, as far as the archive has it.
@@ -96,15 +78,14 @@ impl StoredPlan {
 }
 
 /// Whether the events since the archive begins should come from it.
-fn is_archive_better(stored: &StoredPlan, archived: &ArchivedPlan, circumstances: Circumstances) -> bool {
+fn is_archive_better(stored: &StoredPlan, archived: &ArchivedPlan, dropped_gone: u64) -> bool {
     let archived = &archived.plan;
     if archived.events > stored.recent() {
         return true;
     }
     if archived.is_estimate() {
         // The archive may have more than it has estimated, unless the replay is of dropped events and the store has them all.
-        let store_has_all =
-            is_of_dropped(&stored.plan.filter) && stored.plan.events > 0 && circumstances.dropped_gone == 0;
+        let store_has_all = is_of_dropped(&stored.plan.filter) && stored.plan.events > 0 && dropped_gone == 0;
         return !store_has_all;
     }
     // The store can count too many, because it does not know when an event was first received, or whether a copy was delivered.
@@ -124,12 +105,4 @@ fn join(stored: StoredPlan, archived: ArchivedPlan) -> ReplayPlan {
         selection: stored.plan.selection,
         until: stored.plan.until,
     }
-}
-
-/// The archive's plan, with a note of the older events that this storage format cannot send in the same replay.
-fn leave_out_older(stored: &StoredPlan, archived: ArchivedPlan) -> ReplayPlan {
-    let ArchivedPlan { mut plan, begins_ms } = archived;
-    let limit = Limit::Format { events: stored.older, until_ms: begins_ms };
-    plan.missing.add(0..begins_ms, Cause::NotSearched(limit));
-    plan
 }

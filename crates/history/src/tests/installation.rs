@@ -1,14 +1,16 @@
 //! The sources of a reader: the store in memory, and an archive with fixed replies.
 
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::clock::Clock;
 use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{ArchivePolicy, Policy};
 use recadero_core::store::append::{Append, Part, ReservedPermits};
 use recadero_core::store::archive::{
@@ -144,10 +146,10 @@ impl Installation {
             part: Part::WHOLE,
             is_excluded_by_plan: false,
         };
-        store.open_appender().await.unwrap().append(&[append], ReservedPermits::NONE).await.unwrap();
+        store.open_appender().await.unwrap().append_plainly(&[append], ReservedPermits::NONE).await.unwrap();
         tokio::time::sleep(Duration::from_millis(2)).await;
 
-        let claims = store.claim(&[ClaimRequest::new(lane, Token(7), None)]).await.unwrap();
+        let claims = store.claim_uncached(&[ClaimRequest::new(lane, Token(7), None)]).await.unwrap();
         let Claim::Leased(lease) = &claims[0] else { panic!("{claims:?}") };
         let row = AttemptRow { event_id: lease.event.id.clone(), outcome, ..attempt(1).row };
         store.commit(&[Commit { wants_next: false, ..Commit::of(lease, row, AfterFailure::Drop) }]).await.unwrap();

@@ -6,6 +6,7 @@ use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::records::Workspace;
 use recadero_core::store::replays::ReplayState::{Cancelled, Done, Running};
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
+use recadero_core::store::short_forms::ShortForms;
 use recadero_core::store::{Store, StoreError};
 
 use super::fixtures::{EXTENT, failure, gap};

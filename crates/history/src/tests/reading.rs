@@ -1,8 +1,8 @@
 //! What a reader asks its sources, and what it makes of their replies.
 
 use recadero_core::attempts::attempt::Outcome;
-use recadero_core::clock::millis;
 use recadero_core::ids::EventId;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::archive::Lack;

@@ -1,15 +1,15 @@
 //! The choice between the plans of both sources.
 
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::format::FORMAT_JOINED_REPLAYS;
 use recadero_core::store::replays::{ReplayFilter, Selection, StoredCopy};
 
 use super::fixtures::{event, failure, gap};
-use crate::replay::choice::{ArchiveReply, ArchivedPlan, Circumstances, StoredPlan, advise, choose};
+use crate::replay::choice::{ArchiveReply, ArchivedPlan, StoredPlan, advise, choose};
 use crate::{Cause, Limit, Missing, ReplayPlan};
 
 const BEGINS_MS: u64 = 100;
-const USUAL: Circumstances = Circumstances { dropped_gone: 0, storage_format: FORMAT_JOINED_REPLAYS };
+/// The store has all dropped events.
+const USUAL: u64 = 0;
 
 /// From which source a plan sends how many events.
 #[derive(PartialEq, Debug)]
@@ -65,10 +65,9 @@ fn estimated(events: u64) -> ArchiveReply {
 #[test]
 fn the_source_with_more_events_is_chosen_unless_the_archive_lacks_nothing() {
     use Sent::{Archive, Both, Store};
-    let some_gone = Circumstances { dropped_gone: 1, ..USUAL };
-    let old_format = Circumstances { storage_format: FORMAT_JOINED_REPLAYS - 1, ..USUAL };
+    let some_gone = 1;
     let by_reason = stored_with(ReplayFilter { reason: Some(DropReason::Retries), ..ReplayFilter::default() }, 0, 3);
-    for (case, stored, archive, circumstances, expected) in [
+    for (case, stored, archive, dropped_gone, expected) in [
         ("no payloads in the archive", stored(2, 3), ArchiveReply::NoPayloads, USUAL, Store(5)),
         ("no event anywhere", stored(0, 0), ArchiveReply::NoPayloads, USUAL, Store(0)),
         ("an unreadable archive", stored(2, 3), ArchiveReply::Unreadable(failure()), USUAL, Store(5)),
@@ -79,7 +78,6 @@ fn the_source_with_more_events_is_chosen_unless_the_archive_lacks_nothing() {
         ("a gap, and as many", stored(0, 3), with_gap(3), USUAL, Store(3)),
         ("older events, and as many", stored(2, 3), whole(3), USUAL, Store(5)),
         ("older events, and more", stored(2, 3), whole(4), USUAL, Both(6)),
-        ("older events in an old format", stored(2, 3), whole(4), old_format, Archive(4)),
         ("a low estimate", stored(0, 3), estimated(0), USUAL, Archive(3)),
         ("a low estimate, and older events", stored(2, 3), estimated(1), USUAL, Both(5)),
         ("a low estimate of drops", only_dropped(0, 3), estimated(3), USUAL, Store(3)),
@@ -88,7 +86,7 @@ fn the_source_with_more_events_is_chosen_unless_the_archive_lacks_nothing() {
         ("an estimate, and the store has lost drops", only_dropped(0, 3), estimated(1), some_gone, Archive(3)),
         ("an estimate, and the store has no drops", only_dropped(0, 0), estimated(0), USUAL, Archive(0)),
     ] {
-        assert_eq!(sent(&choose(stored, archive, circumstances).unwrap()), expected, "{case}");
+        assert_eq!(sent(&choose(stored, archive, dropped_gone).unwrap()), expected, "{case}");
     }
     assert!(choose(stored(0, 0), ArchiveReply::Unreadable(failure()), USUAL).is_err());
 }
@@ -106,11 +104,6 @@ fn every_plan_says_what_it_may_lack() {
     let of_store = chosen(only_dropped(0, 3), estimated(3));
     assert!(!of_store.is_estimate());
     assert_eq!(of_store.missing.limits(), [Limit::Count]);
-
-    let old_format = Circumstances { storage_format: FORMAT_JOINED_REPLAYS - 1, ..USUAL };
-    let limits = |older| choose(stored(older, 3), whole(4), old_format).unwrap().missing.limits();
-    assert_eq!(limits(2), [Limit::Format { events: 2, until_ms: BEGINS_MS }]);
-    assert_eq!(limits(0), []);
 }
 
 #[test]

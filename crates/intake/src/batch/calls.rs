@@ -3,10 +3,9 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::atomic::Ordering;
 
-use recadero_core::batching::fitting_prefix;
+use recadero_core::flow::batching::fitting_prefix;
 use recadero_core::ids::{EventType, WorkspaceId};
 use recadero_core::store::append::{Append, AppendOptions, AppendOutcome, Appended, Appender, Part, ReservedPermits};
-use recadero_core::store::format::FORMAT_EVENT_LOG;
 use recadero_core::store::{Result, StoreError};
 use tokio::time::Instant;
 
@@ -89,12 +88,12 @@ impl AppendContext<'_> {
             && let Some(reservation) = self.ready_notifier.reserve(appends)
         {
             options.unknown_configs = reservation.unknown_configs();
-            let mut appended = appender.append_with(appends, reservation.permits(), &options).await?;
+            let mut appended = appender.append(appends, reservation.permits(), &options).await?;
             reservation.use_configs(std::mem::take(&mut appended.configs));
             reservation.use_pre_leases(std::mem::take(&mut appended.pre_leases));
             appended
         } else {
-            appender.append_with(appends, ReservedPermits::NONE, &options).await?
+            appender.append(appends, ReservedPermits::NONE, &options).await?
         };
         if appended.outcomes.len() != events.len() {
             let detail = format!("the store answered for {} of {} events", appended.outcomes.len(), events.len());
@@ -136,7 +135,7 @@ impl AppendContext<'_> {
     /// Which of the events without a lane the archive keeps: those that the workspace could subscribe to with `*`.
     fn kept_types(&self, appends: &[Append]) -> BTreeSet<(WorkspaceId, EventType)> {
         let mut kept = BTreeSet::new();
-        if !self.keeps_unrouted || self.store.append_format() < FORMAT_EVENT_LOG {
+        if !self.keeps_unrouted {
             return kept;
         }
         for Append { workspace, event_type, .. } in appends.iter().filter(|append| append.lanes.is_empty()) {
@@ -158,7 +157,7 @@ impl AppendContext<'_> {
         // disk or replica.
         Pause::wait_until(self.pause.ends_at()).await;
         let started_at = Instant::now();
-        let appended = appender.append_with(appends, ReservedPermits::NONE, options).await?;
+        let appended = appender.append(appends, ReservedPermits::NONE, options).await?;
         if appended.routings.is_empty() {
             self.pause.begin(started_at.elapsed());
         }

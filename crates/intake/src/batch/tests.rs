@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use recadero_core::message::{Properties, WORKSPACE_HEADER};
+use recadero_core::events::message::{Properties, WORKSPACE_HEADER};
 use recadero_core::observe::trace::NoTraces;
 
 use super::calls::{APPEND_BYTES_MAX, fitting_count};
@@ -15,7 +15,6 @@ fn item(bytes: usize) -> Item {
         event_bytes_max: usize::MAX,
         partitions: 1,
         traces: &NoTraces,
-        format: FORMAT_FOREIGN_IDS,
     };
     let properties = Properties {
         headers: BTreeMap::from([(WORKSPACE_HEADER.to_owned(), "acme".into())]),

@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use recadero_core::broker::Broker;
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::messaging::broker::Broker;
 use recadero_core::store::StoreError;
 use recadero_core::store::append::{Append, MemoryUsage};
 use recadero_memory::broker::LocalBroker;
@@ -93,8 +93,7 @@ async fn a_reservation_is_dropped_if_its_append_gets_no_reply() {
     let fixture = RouterFixture::new().await;
     fixture.recorder.permits.store(2, Ordering::Relaxed);
     fixture.publish("acme", "acme-0").await;
-    // The first append only returns the current routing.
-    *fixture.faults.plan.lock() = vec![(Op::Append, 2, Failure::After)];
+    *fixture.faults.plan.lock() = vec![(Op::Append, 1, Failure::After)];
     fixture.route().await;
     let reservations = fixture.recorder.reservations.lock();
     assert_eq!(reservations.unanswered, [lane("acme")], "it may have been leased");
@@ -324,7 +323,7 @@ async fn a_router_stops_reporting_a_full_store_once_another_one_has_taken_over()
                 fixture.recorder.count("Intake { is_running: false") == 1 && fixture.broker.depth() == (1, 0)
             })
             .await;
-        let mut other = fixture.broker.subscribe(0, 8).await.unwrap();
+        let mut other = fixture.broker.subscribe(0, 8, None).await.unwrap();
         let taken = other.next(8).await.unwrap();
         other.ack(taken[0].tag).await.unwrap();
         *fixture.faults.memory_usage.lock() = MemoryUsage::default();

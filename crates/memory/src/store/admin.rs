@@ -1,5 +1,7 @@
 //! Changes workspaces and endpoints.
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use recadero_core::attempts::quota::ErrorWindow;
 use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
@@ -7,8 +9,8 @@ use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::journal::Erased;
 use recadero_core::store::records::{
-    Attempt, AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, StatusChange, Switch, Switched,
-    Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+    Attempt, AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, StatusChange, Unblock,
+    WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreRequest, RestoreStep};
 use recadero_core::store::scans::{Discard, Enabling};
@@ -20,11 +22,6 @@ use super::state::{CurrentEvent, EndpointState, Lane, State, is_wanted};
 #[async_trait]
 impl AdminStore for MemoryStore {
     async fn await_replicas(&self, _: Option<&WorkspaceId>) -> Result<()> {
-        Ok(())
-    }
-
-    async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
-        set_record(&mut self.lock(), workspace, record);
         Ok(())
     }
 
@@ -151,11 +148,6 @@ impl AdminStore for MemoryStore {
         Ok(Some(deleted.backlog_events))
     }
 
-    async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
-        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
-        Ok(switched.map(|switched| switched.discarded))
-    }
-
     async fn restore(
         &self,
         workspace: &WorkspaceId,
@@ -179,52 +171,43 @@ impl AdminStore for MemoryStore {
             .map_or(HandoverStep::NotDisabled, |(endpoint, mut operation)| endpoint.hand_over(request, &mut operation)))
     }
 
-    async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
-        Ok(self.switch(workspace, endpoint, Switch::Disable).await?.is_some())
-    }
-
-    async fn enable_within(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        discard: bool,
-        _time_max: std::time::Duration,
-    ) -> Result<Option<Enabling>> {
-        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
-        Ok(switched.map(|switched| Enabling { switched, is_pending: false }))
-    }
-
     async fn discard(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId, _epoch: u64) -> Result<Option<Discard>> {
         Ok(None)
     }
 
-    async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
+    async fn enable(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        discard: bool,
+        _time_max: Duration,
+    ) -> Result<Option<Enabling>> {
+        let mut state = self.lock();
+        let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
+        if endpoint.disabled.is_none() {
+            return Ok(Some(Enabling { change: StatusChange::Nothing, discarded: 0, is_pending: false }));
+        }
+        if discard {
+            let now_ms = operation.now_ms;
+            let has_no_lease = |lane: &Lane| !lane.is_leased(now_ms);
+            endpoint.drop_events(DropReason::Discarded, &mut operation, |_| true, has_no_lease);
+        }
+        endpoint.enable(EnableReason::Manual, &mut operation);
+        Ok(Some(Enabling { change: StatusChange::Status, discarded: operation.dropped_count(), is_pending: false }))
+    }
+
+    async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<StatusChange>> {
         let mut state = self.lock();
         let (workspaces, mut operation) = state.change();
         let Some(workspace) = workspaces.get_mut(workspace) else { return Ok(None) };
         let Some(endpoint) = workspace.endpoints.get_mut(endpoint) else { return Ok(None) };
-        let now_ms = operation.now_ms;
-        let change = match (to, endpoint.disabled) {
-            (Switch::Enable { .. }, None) => StatusChange::Nothing,
-            (Switch::Enable { discard }, Some(_)) => {
-                if discard {
-                    let has_no_lease = |lane: &Lane| !lane.is_leased(now_ms);
-                    endpoint.drop_events(DropReason::Discarded, &mut operation, |_| true, has_no_lease);
-                }
-                endpoint.enable(EnableReason::Manual, &mut operation);
-                StatusChange::Status
-            }
-            (Switch::Disable, None) => {
-                endpoint.disable(DisableReason::Manual, &mut workspace.error_quota, &mut operation);
-                StatusChange::Status
-            }
-            (Switch::Disable, Some(before)) => {
-                endpoint.disabled = Some(Disabled { reason: DisableReason::Manual, ..before });
-                endpoint.schedule_recovery(&operation);
-                if before.reason == DisableReason::Manual { StatusChange::Nothing } else { StatusChange::Reason }
-            }
+        let Some(before) = endpoint.disabled else {
+            endpoint.disable(DisableReason::Manual, &mut workspace.error_quota, &mut operation);
+            return Ok(Some(StatusChange::Status));
         };
-        Ok(Some(Switched { change, discarded: operation.dropped_count() }))
+        endpoint.disabled = Some(Disabled { reason: DisableReason::Manual, ..before });
+        endpoint.schedule_recovery(&operation);
+        Ok(Some(if before.reason == DisableReason::Manual { StatusChange::Nothing } else { StatusChange::Reason }))
     }
 
     async fn resend(

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use async_trait::async_trait;
-use recadero_core::clock::millis;
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::append::{
@@ -53,10 +53,6 @@ impl AppendStore for MemoryStore {
 
 #[async_trait]
 impl Appender for MemoryStore {
-    async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
-        self.append_with(events, permits, &AppendOptions::default()).await
-    }
-
     async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
         let state = self.lock();
         let routing =
@@ -64,12 +60,7 @@ impl Appender for MemoryStore {
         Ok(workspaces.iter().map(|id| (id.clone(), routing(id))).collect())
     }
 
-    async fn append_with(
-        &self,
-        events: &[Append],
-        permits: ReservedPermits,
-        options: &AppendOptions,
-    ) -> Result<Appended> {
+    async fn append(&self, events: &[Append], permits: ReservedPermits, options: &AppendOptions) -> Result<Appended> {
         let mut state = self.lock();
         if state.policy.memory_max.is_some_and(|max| state.memory_usage().0 >= max) {
             return Err(StoreError::Full("it has reached its memory limit".to_owned()));

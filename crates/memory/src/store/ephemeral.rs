@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::ephemeral::{EphemeralKey, EphemeralStore};
 

@@ -106,7 +106,13 @@ impl JournalStore for MemoryStore {
         })
     }
 
-    async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
+    /// Nothing has to be decoded here, so nothing is left out.
+    async fn read_journal_slice(
+        &self,
+        partition: Partition,
+        first: Option<u64>,
+        _only: Option<&BTreeSet<WorkspaceId>>,
+    ) -> Result<JournalSlice> {
         let mut state = self.lock();
         let now_ms = state.now_ms;
         let journal = state.journal(partition);
@@ -117,16 +123,6 @@ impl JournalStore for MemoryStore {
         let mut rest = journal.records.iter().skip(usize::try_from(skipped).unwrap_or(usize::MAX));
         let records = rest.by_ref().take(SLICE_RECORDS_MAX).cloned().collect();
         Ok(JournalSlice { now_ms, start, records, has_more: rest.next().is_some(), left_out_bytes: 0 })
-    }
-
-    /// Nothing has to be decoded here, so nothing is left out.
-    async fn read_journal_for(
-        &self,
-        partition: Partition,
-        first: Option<u64>,
-        _workspaces: &BTreeSet<WorkspaceId>,
-    ) -> Result<JournalSlice> {
-        self.read_journal_from(partition, first).await
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::batch::BatchLimits;
-use recadero_core::clock::millis;
 use recadero_core::ids::LaneId;
+use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
     CachedConfig, Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, NextStep,
@@ -32,7 +32,8 @@ impl LeaseStore for MemoryStore {
         Ok(queries.iter().map(due).collect())
     }
 
-    async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
+    /// Every lease shares the stored configuration, so a cache would save nothing.
+    async fn claim(&self, requests: &[ClaimRequest], _cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
         let mut state = self.lock();
         let claim = |request: &ClaimRequest| {
             let endpoint = state.change_endpoint(&request.lane.workspace, &request.lane.endpoint);
@@ -40,11 +41,6 @@ impl LeaseStore for MemoryStore {
             claim.unwrap_or(Claim::Unavailable)
         };
         Ok(in_order_of_lanes(requests, |request| &request.lane, claim))
-    }
-
-    /// Every lease shares the stored configuration, so a cache would save nothing.
-    async fn claim_cached(&self, requests: &[ClaimRequest], _: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
-        self.claim(requests).await
     }
 
     async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {
@@ -76,11 +72,7 @@ impl LeaseStore for MemoryStore {
         Ok(in_order_of_lanes(commits, |commit| &commit.lane, commit))
     }
 
-    async fn give_back(&self, lane: &LaneId, token: Token) -> Result<()> {
-        self.give_back_all(&[(lane.clone(), token)]).await
-    }
-
-    async fn give_back_all(&self, leases: &[(LaneId, Token)]) -> Result<()> {
+    async fn give_back(&self, leases: &[(LaneId, Token)]) -> Result<()> {
         let mut state = self.lock();
         for (lane, token) in leases {
             if let Some((endpoint, operation)) = state.change_endpoint(&lane.workspace, &lane.endpoint)

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use async_trait::async_trait;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::borrowing::Borrower;
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
 use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::{DropReason, EVICTION_WARNING_PREFIX, NoticeKind, WarningReason};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Result;

@@ -1,8 +1,8 @@
 //! Leases notices to notifiers, and keeps the URLs and addresses that get them.
 
 use async_trait::async_trait;
-use recadero_core::clock::millis;
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::store::Result;
 use recadero_core::store::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};

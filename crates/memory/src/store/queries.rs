@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::quota::ErrorWindow;
-use recadero_core::clock::millis;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
@@ -41,11 +41,11 @@ impl QueryStore for MemoryStore {
         seek: Seek<&WorkspaceId>,
         query: Option<&str>,
         limit: usize,
-    ) -> Result<Vec<WorkspaceId>> {
+    ) -> Result<Readable<Vec<WorkspaceId>>> {
         let state = self.lock();
         let ids = state.workspaces.iter().filter(|(_, workspace)| workspace.exists()).map(|(id, _)| id);
         let ids = ids.filter(|id| query.is_none_or(|query| id.as_str().contains(query)));
-        Ok(seek.select(ids, limit.min(PAGE_ROWS_MAX), Ord::cmp).into_iter().cloned().collect())
+        Ok(Readable::complete(seek.select(ids, limit.min(PAGE_ROWS_MAX), Ord::cmp).into_iter().cloned().collect()))
     }
 
     async fn overview(&self, limit: usize) -> Result<Overview> {
@@ -73,10 +73,6 @@ impl QueryStore for MemoryStore {
         })
     }
 
-    async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
-        self.find_readable_endpoints(text, UrlPart::Whole, limit).await?.require_complete()
-    }
-
     async fn search(&self, search: &Search) -> Result<Found> {
         let state = self.lock();
         let position = |id| (Partition::of(id, state.partitions), id);
@@ -96,13 +92,11 @@ impl QueryStore for MemoryStore {
         Ok(found)
     }
 
-    async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>> {
+    async fn find_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
         let state = self.lock();
         let found = state.workspaces.iter().filter(|(_, workspace)| workspace.exists());
-        Ok(found
-            .filter(|(_, workspace)| workspace.seen_ids.content_of(event).is_some())
-            .map(|(id, _)| id.clone())
-            .collect())
+        let found = found.filter(|(_, workspace)| workspace.seen_ids.content_of(event).is_some());
+        Ok(Readable::complete(found.map(|(id, _)| id.clone()).collect()))
     }
 
     async fn token_generation(&self, workspace: &WorkspaceId) -> Result<u64> {
@@ -285,15 +279,6 @@ impl QueryStore for MemoryStore {
         Ok(kept.into_iter().take(limit.min(PAGE_ROWS_MAX)).map(|(_, event)| QueuedEvent::clone(event)).collect())
     }
 
-    async fn locate_event(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Option<LocatedEvent>> {
-        Ok(self.locate(workspace, endpoint, event, false, None).map(|(_, located)| located))
-    }
-
     async fn look_up(
         &self,
         workspace: &WorkspaceId,
@@ -343,44 +328,18 @@ impl QueryStore for MemoryStore {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         event: &EventId,
-    ) -> Result<Option<u64>> {
-        match self.locate(workspace, endpoint, event, true, None) {
-            Some((Some(_), located)) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
-            located => Ok(located.and_then(|(seq, _)| seq)),
-        }
-    }
-
-    async fn waiting_seq_within(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
         _time_max: Duration,
     ) -> Result<Lookup<u64>> {
-        Ok(self.waiting_seq(workspace, endpoint, event).await?.map_or(Lookup::Absent, Lookup::Found))
-    }
-
-    async fn payload(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Option<QueuedEvent>> {
-        Ok(self.locate_event(workspace, endpoint, event).await?.map(|located| located.event))
+        let seq = match self.locate(workspace, endpoint, event, true, None) {
+            Some((Some(_), located)) if located.event.resend => first_seq(self, workspace, endpoint, event).await?,
+            located => located.and_then(|(seq, _)| seq),
+        };
+        Ok(seq.map_or(Lookup::Absent, Lookup::Found))
     }
 
     // No part of this store can be damaged, so these results are always complete.
 
-    async fn readable_workspaces(
-        &self,
-        seek: Seek<&WorkspaceId>,
-        query: Option<&str>,
-        limit: usize,
-    ) -> Result<Readable<Vec<WorkspaceId>>> {
-        self.workspaces(seek, query, limit).await.map(Readable::complete)
-    }
-
-    async fn find_readable_endpoints(
+    async fn find_endpoints(
         &self,
         text: &str,
         url_part: UrlPart,
@@ -392,10 +351,6 @@ impl QueryStore for MemoryStore {
             endpoints.filter(|endpoint| endpoint.id.as_str() == text || endpoint.config.url_matches(text, url_part));
         let found = found.map(|endpoint| (endpoint.workspace.clone(), endpoint.id.clone()));
         Ok(Readable::complete(found.take(limit.min(PAGE_ROWS_MAX)).collect()))
-    }
-
-    async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
-        self.find_event(event).await.map(Readable::complete)
     }
 }
 

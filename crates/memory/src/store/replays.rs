@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent, StoredCopy};
+use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, StoredCopy};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
@@ -33,16 +33,6 @@ impl ReplayStore for MemoryStore {
         let is_running = |replay: &Replay| replay.state == ReplayState::Running;
         let running = endpoints.filter(|endpoint| endpoint.replay.as_ref().is_some_and(is_running));
         Ok(running.map(|endpoint| (endpoint.workspace.clone(), endpoint.id.clone())).collect())
-    }
-
-    async fn resendable(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        after: u64,
-        limit: usize,
-    ) -> Result<Vec<ResendableEvent>> {
-        Ok(self.stored_copies(workspace, endpoint, after, limit).await?.into_iter().map(|copy| copy.event).collect())
     }
 
     async fn stored_copies(

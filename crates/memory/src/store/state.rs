@@ -26,15 +26,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::report::MemoryReport;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::ephemeral::EphemeralKey;
-use recadero_core::store::journal::ArchiveLink;
-use recadero_core::store::journal::Record;
+use recadero_core::store::journal::{ArchiveLink, Record};
 use recadero_core::store::lease::{LEASE_MARGIN, Pool};
 use recadero_core::store::maintenance::PartitionStats;
 use recadero_core::store::notice_addresses::NoticeAddress;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_core::clock::rounded_up;
+use recadero_core::process::clock::rounded_up;
 use recadero_core::reporting::remedies::{Obstacle, Remedy};
 use recadero_texts::{Text, Texts};
 

@@ -11,15 +11,14 @@
 use askama::Template;
 use recadero_core::advice::cause::Cause;
 use recadero_core::advice::next_step::NextStep;
-use recadero_core::clock::millis;
 use recadero_core::failures::FailureCause;
 use recadero_core::parsing::masking::{mask_urls, masked_url};
 use recadero_core::parsing::text::{escape_invisible, one_line};
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::records::{Attempt, Endpoint};
-use recadero_texts::Explanation;
-use recadero_texts::{Locale, Mail, Occasion, Texts, fill, short_duration};
+use recadero_texts::{Explanation, Locale, Mail, Occasion, Texts, fill, short_duration};
 use url::Url;
 
 use super::catching_up;
@@ -37,7 +36,6 @@ pub(super) const ACCENT: &str = "#3b3bd6";
 
 /// The text of an e-mail.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct EmailBody {
     pub subject: String,
     /// The body as plain text.

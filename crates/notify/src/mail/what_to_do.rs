@@ -1,8 +1,8 @@
 //! Puts an endpoint's [`Advice`] into the words of an e-mail: its button, and the sentences that say what to do.
 
 use recadero_core::advice::next_step::NextStep;
-use recadero_core::clock::millis;
 use recadero_core::failures::{Advice, Circumstances};
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::delay_warnings::LONG_DELAY_MS;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::{Attempt, Endpoint};

@@ -130,7 +130,6 @@ impl SmtpRelay {
     }
 
     /// Also trusts the root certificates in a PEM text. An error says in one line why that is not possible.
-    #[doc(hidden)]
     pub fn with_roots(mut self, pem: &[u8]) -> Result<Self, String> {
         let roots = Certificate::from_pem(pem).map_err(|error| one_line(&error))?;
         match &mut self.security {
@@ -146,7 +145,6 @@ impl SmtpRelay {
     }
 
     /// Lets new connections take their user, password and root certificates from `renewal`.
-    #[doc(hidden)]
     #[must_use]
     pub fn renewing(self, renewal: Renewal<Self>) -> Self {
         Self { renewal, ..self }
@@ -170,7 +168,6 @@ impl SmtpRelay {
 
     /// Also offers the envelope of a message from the sender to itself, because many servers judge the client only at the
     /// first recipient. Returns the refusal of that recipient, unless it only says that there is no such mailbox.
-    #[doc(hidden)]
     pub async fn check_envelope(&self, from: &Address) -> Result<Option<String>, String> {
         let checking = async {
             let mut connection = self.connect(Some(from)).await?;

@@ -11,7 +11,7 @@ use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::reporting::notice::{DropReason, EnableReason};
 use recadero_core::store::Result;
 use recadero_core::store::dropped_events::DroppedEvents;
-use recadero_core::store::records::{StatusChange, Switched};
+use recadero_core::store::records::StatusChange;
 use recadero_core::store::scans::{Discard, Enabling};
 use tokio::time::Instant;
 
@@ -85,7 +85,7 @@ impl RedisStore {
             }
             let change = if has_enabled { StatusChange::Status } else { StatusChange::Nothing };
             unreported.leave_to_caller();
-            return Ok(Some(Enabling { switched: Switched { change, discarded }, is_pending: left.is_some() }));
+            return Ok(Some(Enabling { change, discarded, is_pending: left.is_some() }));
         }
         Ok(None)
     }

@@ -49,7 +49,6 @@ end
 -- Merges events, newest first, with those at the front of a lane. Only a head that was tried, or an event that was moved
 -- from another lane, outlasts newer events. So there is rarely more than one.
 local function merge(lane, events)
-  if not is_complete(lane) then recount(lane) end
   local oldest_seq, ahead = events[#events].seq, {}
   delete_kept_above(lane, oldest_seq)
   local head = EventList.metadata(lane.queue, 0)
@@ -95,9 +94,8 @@ local function take(entry, event)
   if restored == 0 then check_keys_for_restore() end
   event.metadata, event.body = Dropped.remove(endpoint, event.id)
   local drop = make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id)
-  -- A miss reads the whole list, so the likely form comes first. A copy that was dropped in format 6 has no mark.
-  local is_marked = event.resent == 1 and policy.marks_resent_drops == 1
-  if not is_marked or call('LREM', endpoint.drops, -1, drop .. RESENT_DROP_SUFFIX) == 0 then
+  -- A miss reads the whole list, so the likely form comes first. A copy that was dropped before format 7 has no mark.
+  if event.resent == 0 or call('LREM', endpoint.drops, -1, drop .. RESENT_DROP_SUFFIX) == 0 then
     call('LREM', endpoint.drops, -1, drop)
   end
   Dropped.record_requeued(endpoint, event.seq, event.seq, event)

@@ -93,18 +93,6 @@ local function report_pre_lease(target)
   if type(config) == 'string' then configs[#configs + 1] = config_reply{lane = target.number, json = config} end
 end
 
--- Empties the record of a lane whose list somebody has deleted, so that no new event passes for a deleted one. Of the attempt,
--- only the token stays: its worker cannot commit, but can give the lane back. Returns how many events have waited.
-local function forget_deleted(target)
-  local attempt, waiting_events, kept_events = fields_of_lane(target.record, 'attempt waiting_events kept_events')
-  if waiting_events + kept_events == 0 then return 0 end
-  target.record = with_lane(target.record, {
-    attempt = make_attempt(token_of(attempt), 0, 0, 0), waiting_events = 0, waiting_bytes = 0, kept_events = 0, is_tried = 0,
-    followers = 0,
-  })
-  return waiting_events
-end
-
 -- Returns the record of a lane with its new events. An idle lane is leased or becomes ready, and is added to `due`.
 local function record_after_push(target, due)
   local endpoint, record = target.endpoint, target.record
@@ -114,14 +102,12 @@ local function record_after_push(target, due)
     and target.length == ELEMENTS_PER_EVENT * kept_events
   waiting_events, waiting_bytes = waiting_events + #target.elements / ELEMENTS_PER_EVENT, waiting_bytes + target.bytes
   if state == HELD or pool == SUSPECT or endpoint.workspace.deletes_payloads then request_visit(endpoint) end
-  if state ~= IDLE and target.length >= ELEMENTS_PER_EVENT * kept_events then
+  if state ~= IDLE then
     return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes})
   end
   if not fits_fast_path then
     off_fast_path[#off_fast_path + 1] = target.place_at
-    -- If somebody has shortened the list, the new events must not pass for kept ones.
-    kept_events = math.min(kept_events, math.floor(target.length / ELEMENTS_PER_EVENT))
-    return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes, kept_events = kept_events})
+    return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes})
   end
   local name, count = name_of_queue(target.queue), #due
   if permits_left == 0 or not may_pre_lease(endpoint) then
@@ -142,7 +128,6 @@ end
 local function write_pushed(partition)
   local due, events = {}, 0
   for i = 1, #pushed do
-    if pushed[i].length == 0 then events = events - forget_deleted(pushed[i]) end
     pushed[i].record = record_after_push(pushed[i], due)
     events = events + #pushed[i].elements / ELEMENTS_PER_EVENT
   end
@@ -293,7 +278,7 @@ end
 local function append_to_partition(partition, first, last)
   local hashes = {partition.ids_0, partition.ids_1, partition.ids_2, partition.ids_3, partition.ids_4}
   local sets = {partition.seen_0, partition.seen_1, partition.seen_2, partition.seen_3, partition.seen_4}
-  local current, ends_ms = current_seen(partition, hashes, sets)
+  local current = current_seen(partition, hashes, sets)
   read_seen(hashes, sets, first, last)
   local remembered = {}
   for position = first, last do
@@ -306,12 +291,6 @@ local function append_to_partition(partition, first, last)
   end
   write_pushed(partition)
   call_with_all('HSET', hashes[current], remembered)
-  if args.writes_sets then
-    local digests = {}
-    for i = 1, #remembered / 2 do digests[i] = remembered[2 * i - 1] end
-    call_with_all('SADD', sets[current], digests)
-    call('PEXPIRE', hashes[current], decimal(ends_ms - now + (SEEN_SETS - 1) * policy.dedupe_period_ms))
-  end
 end
 
 while event_at <= #args.events do
@@ -350,7 +329,7 @@ if #off_fast_path == 0 and #to_count == 0 then return reply end
 -- 4. The rest. Redis creates the functions of these files only if it gets here.
 --@include scripts/places lanes/backlog
 
--- Idle lanes that are suspect, whose lists somebody has changed, or that wait for an older generation.
+-- Idle lanes that are suspect, whose lists differ from their records, or that wait for an older generation.
 for _, place_at in ipairs(off_fast_path) do
   local lane = load_lane(place_at)
   if lane.state == IDLE then

@@ -8,7 +8,6 @@ use recadero_core::ids::{EndpointId, LaneId, WorkspaceId};
 use recadero_core::routing::route::Routing;
 use recadero_core::store::Result;
 use recadero_core::store::append::{Append, AppendOptions, AppendOutcome, Appended, PreLease, ReservedPermits};
-use recadero_core::store::format::FORMAT_ID_CONTENTS;
 
 use super::scripts::{AppendEvents, AppendReply, ConfigReply, OutdatedReply, PartReply};
 use super::{RedisAppender, id_digest, limits, read_routing};
@@ -52,7 +51,6 @@ impl RedisAppender {
             token: Bytes::copy_from_slice(&token_bytes(permits.token)),
             permits: permits.count,
             wants_configs: lanes.iter().map(|lane| u8::from(options.unknown_configs.contains(*lane))).collect(),
-            writes_sets: store.registration.format() < FORMAT_ID_CONTENTS,
             expectations,
             workspaces,
             places,

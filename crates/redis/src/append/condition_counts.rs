@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::clock::HOUR_MS;
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::process::clock::HOUR_MS;
 use recadero_core::store::Result;
 use recadero_core::store::condition_counts::{ConditionCounts, ConditionHour, EndpointCounts};
 

@@ -15,8 +15,6 @@ declare_scripts! {
         permits: usize,
         /// A byte for each lane: 1 if the reply has its configuration when it is leased.
         wants_configs: Bytes,
-        /// Whether ids are also remembered where a release of format 4 finds them.
-        writes_sets: bool,
         /// The record `expectation` of each partition.
         expectations: Vec<Bytes>,
         /// The records `place` of the workspaces, and of the lanes.

@@ -4,12 +4,11 @@
 -- four. The fields `seen_set` (the index of the current one, from 0) and `seen_set_ends_ms` of the partition's hash say
 -- when the next one is due. The value of an id is the digest of its first event's content, or empty if that is unknown.
 --
--- Each hash has a set beside it, with only the ids, which is all that a release of format 4 reads, writes and clears. Before
--- format 5, an id is therefore added to both, and a hash expires before its next turn.
+-- Data from before format 5 has the ids in a set beside each hash. These sets are read until their turn ends.
 --@include scripts/time scripts/policy
 --@constants SEEN_SETS
 
--- Returns the position of the current hash and set, and the end of their turn in Unix ms. Clears those that are due for reuse.
+-- Returns the position of the current hash and set. Clears those that are due for reuse.
 -- The caller has read the two fields into the partition's table.
 local function current_seen(partition, hashes, sets)
   local current, ends_ms = tonumber(partition.seen_set or 0), tonumber(partition.seen_set_ends_ms or 0)
@@ -23,5 +22,5 @@ local function current_seen(partition, hashes, sets)
     call('HSET', partition.key, 'seen_set', current, 'seen_set_ends_ms', decimal(ends_ms))
     partition.seen_set, partition.seen_set_ends_ms = current, ends_ms
   end
-  return current + 1, ends_ms
+  return current + 1
 end

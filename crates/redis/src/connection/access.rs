@@ -4,8 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use recadero_core::security::renewal::Renewal;
+use recadero_core::security::tls::ServerTls;
 use recadero_core::store::format::FORMAT_NEWEST;
-use recadero_core::tls::ServerTls;
 use redis::{ClientTlsConfig, Cmd, RedisConnectionInfo, TlsCertificates};
 
 use super::address::{Address, PROTOCOL};

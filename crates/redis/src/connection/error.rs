@@ -6,8 +6,8 @@
 //! a script raised the error. All other errors, including unknown codes of future servers, are temporary: they affect
 //! every operation until the problem is solved.
 
+use recadero_core::security::tls;
 use recadero_core::store::StoreError;
-use recadero_core::tls;
 use redis::{ErrorKind, RedisError, ServerErrorKind};
 
 /// Part of every error that a script raised: `… on @user_script:<line>.` What stands before it depends on the server.

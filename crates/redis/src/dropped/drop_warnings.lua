@@ -4,7 +4,7 @@
 local DropWarnings = {}
 
 function DropWarnings.may_warn(previous_ms)
-  return policy.may_hold == 1 and (previous_ms == 0 or previous_ms + DROP_WARNING_INTERVAL_MS <= now)
+  return previous_ms == 0 or previous_ms + DROP_WARNING_INTERVAL_MS <= now
 end
 
 function DropWarnings.record(endpoint, prefix, reason, count, due_ms)

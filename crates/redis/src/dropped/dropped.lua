@@ -60,8 +60,8 @@ function Dropped.delete(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
--- Derives the record of the dropped list from its entries, if something other than Recadero has deleted them.
--- Returns whether it did.
+-- Derives the record of the dropped list from its entries if the two differ, because a limit would otherwise try for ever to
+-- delete entries that are not there. Returns whether it did.
 function Dropped.recount(endpoint)
   local list, events = DroppedList.of(endpoint), size_of('HLEN', endpoint.dropped) or 0
   if events == list.events then return false end
@@ -76,14 +76,6 @@ function Dropped.recount(endpoint)
   DroppedList.resize(endpoint, events - list.events, bytes - list.bytes)
   DroppedList.save(endpoint)
   return true
-end
-
--- Corrects the record of the dropped list. A list whose keys disagree may be under repair, so it is left alone until a limit
--- needs its room. An entry with a shared body has none of its own. Returns whether it recounted the list.
-function Dropped.repair(endpoint)
-  local entries, bodies, by_number, by_time = DroppedList.sizes(endpoint)
-  local do_keys_agree = entries == by_number and entries == by_time and entries >= bodies
-  return do_keys_agree and entries ~= DroppedList.of(endpoint).events and Dropped.recount(endpoint)
 end
 
 -- Deletes events of the dropped list because of a limit, in the order of their ids. With `is_needed`, it goes on only while
@@ -107,8 +99,6 @@ function Dropped.lose(endpoint, ids, has_expired, is_needed)
   Dropped.unlist(endpoint, ids, examined)
   save_gone(endpoint)
   release_bodies(endpoint.workspace.partition, lost)
-  -- Something other than Recadero has deleted an entry.
-  if #lost < examined then Dropped.recount(endpoint) end
   return examined, #lost
 end
 
@@ -230,8 +220,7 @@ function Dropped.trim_lane(lane, events, bytes)
 end
 
 function Dropped.journal_drop(endpoint, drop)
-  if policy.records_copies == 1 then drop = drop .. ' ' .. RECORDS_COPIES_MARK end
-  if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end
+  if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop .. ' ' .. RECORDS_COPIES_MARK) end
 end
 
 -- Adds events to the history of drops, and to the journal.
@@ -242,7 +231,7 @@ function Dropped.write_history(endpoint, events, reason)
   local drops = {}
   for i, event in ipairs(events) do
     local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
-    local suffix = event.resent == 1 and policy.marks_resent_drops == 1 and RESENT_DROP_SUFFIX or ''
+    local suffix = event.resent == 1 and RESENT_DROP_SUFFIX or ''
     drops[i] = drop .. suffix
     Dropped.journal_drop(endpoint, drop)
   end
@@ -308,6 +297,6 @@ end
 
 -- Records in the journal that an event waits again, with the number `seq`.
 function Dropped.record_requeued(endpoint, earlier_seq, seq, event)
-  if policy.records_copies == 0 then return end
+  if policy.archives == 0 then return end
   journal_of_endpoint(endpoint, 'r ', make_requeued(earlier_seq, seq, event.event_type, event.id))
 end

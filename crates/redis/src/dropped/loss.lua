@@ -6,7 +6,7 @@
 
 -- Warns once per outage. An eviction has its own warning, and that of a drop in the same step has the count too.
 local function warn_of_loss(endpoint, loss)
-  if loss.is_told == 1 or endpoint.is_evicted or policy.may_hold == 0 then return end
+  if loss.is_told == 1 or endpoint.is_evicted then return end
   loss.is_told = 1
   local list = DroppedList.of(endpoint)
   if list.warned_ms == now or list.full_warned_ms <= now and now < list.full_warned_ms + FULL_WARNING_DELAY_MS then return end

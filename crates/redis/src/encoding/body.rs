@@ -1,10 +1,9 @@
-//! The body of an event as it is stored: compressed from format 4 on, and then encrypted on request. Scripts never look
+//! The body of an event as it is stored: compressed, and then encrypted on request. Scripts never look
 //! into it.
 
 use bytes::Bytes;
 use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::store::Result;
-use recadero_core::store::format::FORMAT_COMPACT;
 use recadero_core::store::queued_event::QueuedEvent;
 
 use crate::RedisStore;
@@ -14,8 +13,7 @@ use crate::lanes::event::StoredEvent;
 
 impl RedisStore {
     pub(crate) fn stored_body(&self, workspace: &WorkspaceId, event: &EventId, body: &Bytes) -> Bytes {
-        let compressed = (self.registration.format() >= FORMAT_COMPACT).then(|| compress(body)).flatten();
-        let body = compressed.unwrap_or_else(|| body.clone());
+        let body = compress(body).unwrap_or_else(|| body.clone());
         self.encryption.encrypt_payload(Owner::Event(workspace, event), &body).map_or(body, Bytes::from)
     }
 

@@ -72,7 +72,7 @@ mod tests {
 
     #[test]
     fn stored_format_of_a_compressed_body() {
-        let digest = BASE64_STANDARD.encode(recadero_core::sha256::digest(&[DICTIONARY]));
+        let digest = BASE64_STANDARD.encode(recadero_core::security::sha256::digest(&[DICTIONARY]));
         assert_eq!(digest, "EUSyUGwGVIt8xtODpxojcb6JwvaT9oFg3JS8zDSedfE=", "stored bodies need this dictionary");
         let stored = BASE64_STANDARD.decode("AgEotS/9IFaVAAAgN0V2fQQAnGYcgASBzFVnYQU=").expect("base64");
         assert_eq!(decompress(stored.into(), BODY.len() as u64).expect("it is intact"), BODY);

@@ -85,7 +85,6 @@ impl RedisStore {
     }
 
     /// The same, but does not forget the keys that the archive needs.
-    #[doc(hidden)]
     pub async fn rotate_keys_except(&self, needed: &[&str]) -> Result<Rotation> {
         // The operator removes the other keys next, so no failover may bring back data that needs them.
         let partitions = (0..self.partitions).map(Partition);

@@ -13,8 +13,6 @@ use crate::durability::persistence::forget_replicas;
 
 /// What an adoption has covered.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Adoption {
     pub workspaces: u64,
     pub endpoints: u64,
@@ -24,7 +22,6 @@ pub struct Adoption {
 
 impl RedisStore {
     /// Marks all partitions as lost, and revokes the tokens of all workspaces. [`Self::finish_adoption`] must follow.
-    #[doc(hidden)]
     pub async fn begin_adoption(&self) -> Result<()> {
         self.change_all_identities(Change::Hold).await?;
         self.connections.with_connection(async |connection| forget_replicas(connection, &self.keys).await).await
@@ -32,7 +29,6 @@ impl RedisStore {
 
     /// Lets the numbers of all endpoints jump, and removes the marks. The archive is known to have all records up to
     /// `archived_ms`. `report` gets the progress, often.
-    #[doc(hidden)]
     pub async fn finish_adoption(&self, archived_ms: u64, report: &(dyn Fn(&Adoption) + Sync)) -> Result<Adoption> {
         let partitions = (0..self.partitions).map(Partition);
         let adoption = self.replicated(partitions, |store| async move { store.adopt_workspaces(report).await }).await?;

@@ -20,8 +20,6 @@ const WORKSPACES_PER_STEP: usize = 64;
 
 /// What a store contains. Damaged parts are left out.
 #[derive(Clone, Default, Debug)]
-#[non_exhaustive]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Survey {
     /// Whether a process has ever used this prefix.
     pub is_used: bool,

@@ -1,9 +1,9 @@
 //! What `recadero doctor` says about the running installation: whether its data is lost, who performs each role, and
 //! which event types it ignores.
 
-use recadero_core::clock::rfc3339;
 use recadero_core::observe::finding::{Finding, Severity};
-use recadero_core::roles::{Census, Performers, Role};
+use recadero_core::process::clock::rfc3339;
+use recadero_core::process::roles::{Census, Performers, Role};
 use recadero_core::store::Result;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::identity::NO_WORKSPACES;
@@ -86,18 +86,12 @@ async fn read_text(
 }
 
 /// A finding for each role. `now_ms` is the server's time.
-pub(super) async fn of_roles(
-    connection: &mut Connection,
-    keys: &Keys,
-    format: u64,
-    now_ms: u64,
-) -> Result<Vec<Finding>> {
+pub(super) async fn of_roles(connection: &mut Connection, keys: &Keys, now_ms: u64) -> Result<Vec<Finding>> {
     let fields = connection.send(redis::cmd("HGETALL").arg(keys.meta())).await.map_err(store_error)?;
     let fields = array(fields)?.into_iter().map(string).collect::<Result<Vec<_>>>()?;
     let records = fields.chunks_exact(2).filter(|pair| pair[0].starts_with(PROCESS_PREFIX));
     let processes = records.filter_map(|pair| ProcessText::parse(&pair[1]));
-    let census =
-        census::count(processes.filter(|process| now_ms.abs_diff(process.seen_ms) < PROCESS_TIMEOUT_MS), format);
+    let census = census::count(processes.filter(|process| now_ms.abs_diff(process.seen_ms) < PROCESS_TIMEOUT_MS));
     if census == Census::default() {
         return Ok(vec![Finding::new(Severity::Skipped, SUBJECT, "no process of Recadero uses this Redis")]);
     }
@@ -122,7 +116,7 @@ fn of_role(role: Role, performers: Performers) -> Finding {
     } else if failing > 0 {
         (Severity::Warning, format!("{name} works in {working} and fails in {failing} of its processes; {advice}"))
     } else if working == 0 {
-        (Severity::Skipped, format!("whether {name} works is unknown: processes of an earlier release do not say"))
+        (Severity::Skipped, format!("whether {name} works is unknown: its processes do not say"))
     } else {
         (Severity::Ok, format!("{name} works in {working} of its {} processes", working + unknown))
     };

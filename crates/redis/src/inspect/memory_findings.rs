@@ -4,7 +4,6 @@ use recadero_core::memory_pressure::borrowing::BORROW_FACTOR;
 use recadero_core::memory_pressure::report::{Footprint, NodeMemory, rank};
 use recadero_core::memory_pressure::{bytes_to_free, critical_bytes, history_to_free, usage_permille};
 use recadero_core::observe::finding::{Finding, Severity};
-use recadero_core::store::format::FORMAT_BORROWING;
 
 use super::finding;
 
@@ -35,18 +34,16 @@ pub fn of_usage((used, max): (u64, u64), may_borrow: bool) -> Option<Finding> {
 }
 
 /// Whether `RECADERO_BACKLOG_BORROW` has what it needs.
-pub fn of_borrowing(has_memory_limit: bool, format: u64) -> Finding {
-    let obstacle = if !has_memory_limit {
-        "without a known memory limit; set maxmemory or RECADERO_REDIS_MAX_MEMORY, and allow the command INFO"
-    } else if format < FORMAT_BORROWING {
-        "until `recadero migrate` has finished the upgrade"
-    } else {
+pub fn of_borrowing(has_memory_limit: bool) -> Finding {
+    if has_memory_limit {
         return finding(
             Severity::Ok,
             format!("backlogs can borrow free memory, up to {BORROW_FACTOR} times their limits"),
         );
-    };
-    finding(Severity::Warning, format!("backlogs cannot borrow free memory {obstacle}"))
+    }
+    let text = "backlogs cannot borrow free memory without a known memory limit; set maxmemory or \
+                RECADERO_REDIS_MAX_MEMORY, and allow the command INFO";
+    finding(Severity::Warning, text.to_owned())
 }
 
 /// An operator who has raised a limit may not know that this turns borrowing off.

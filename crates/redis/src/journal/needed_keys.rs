@@ -11,7 +11,6 @@ use crate::RedisStore;
 
 impl RedisStore {
     /// The ids of the keys, apart from the first, without which a waiting record could not be read.
-    #[doc(hidden)]
     pub async fn keys_of_journals(&self) -> Result<BTreeSet<String>> {
         let lacking = self.encryption.without_each_old_key();
         let lacking: Vec<_> = lacking.map(|(key, encryption)| (key, Self { encryption, ..self.clone() })).collect();

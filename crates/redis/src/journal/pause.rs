@@ -6,8 +6,8 @@
 use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
-use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
+use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::damage::{Omissions, StorePart};
 

@@ -6,7 +6,7 @@ local function warn_of_filling(endpoint, events, bytes)
   local list = DroppedList.of(endpoint)
   local part = list.is_filling == 1 and 4 or 2
   local is_filling = events > 1 and (part * events >= policy.backlog_events or part * bytes >= policy.backlog_bytes)
-  if is_filling and list.is_filling == 0 and policy.may_hold == 1 then
+  if is_filling and list.is_filling == 0 then
     list.is_filling = 1
     DropWarnings.record(endpoint, FILLING_WARNING_PREFIX, 'behind', events)
   elseif not is_filling and list.is_filling == 1 then
@@ -17,7 +17,7 @@ end
 
 -- A limit moves an event to the dropped list. An enabled endpoint has the warning of a drop for that.
 local function warn_of_being_full(endpoint)
-  if endpoint.is_enabled == 1 or endpoint.is_evicted or policy.may_hold == 0 or policy.dropped_events == 0 then return end
+  if endpoint.is_enabled == 1 or endpoint.is_evicted or policy.dropped_events == 0 then return end
   local list = DroppedList.of(endpoint)
   if list.full_warned_ms > 0 and list.full_epoch == endpoint.enable_epoch then return end
   list.full_epoch, list.full_warned_ms = endpoint.enable_epoch, now

@@ -77,7 +77,7 @@ impl StoredEvent {
     }
 
     /// As [`StoredEvent::decode`], for a script that also returns the shared body. It is empty if there is none.
-    pub fn decode_with_shared_body(metadata: &[u8], body: Vec<u8>, shared_body: Vec<u8>) -> Result<Self> {
+    pub fn decode_shared_body(metadata: &[u8], body: Vec<u8>, shared_body: Vec<u8>) -> Result<Self> {
         let mut stored = Self::decode(metadata, body)?;
         if stored.shared_body.is_some() {
             stored.event.body = shared_body.into();
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn an_event_can_share_its_body() {
-        let stored = StoredEvent::decode_with_shared_body(b"1 2 2 0 - t i - 3", Vec::new(), b"{}".to_vec());
+        let stored = StoredEvent::decode_shared_body(b"1 2 2 0 - t i - 3", Vec::new(), b"{}".to_vec());
         let stored = stored.expect("it is complete");
         assert_eq!((stored.shared_body.as_deref(), &stored.event.body[..]), (Some("3"), &b"{}"[..]));
         assert_eq!((stored.event.contact, stored.event.traceparent), (None, None));

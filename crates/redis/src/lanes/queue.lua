@@ -33,8 +33,9 @@ local function push_event(lane, bytes, rest, body)
   EventList.push_back(lane.queue, decimal(endpoint.last_seq) .. ' ' .. now_text .. ' ' .. rest, body)
 end
 
--- Counts the events of a lane again after something other than Recadero has changed its list. An event waits
--- unless the record knows that the lane has passed it. The number of bytes is estimated.
+-- Counts the events of a lane again if its list differs from its record, as after a script that an error or a cut-off
+-- append-only file has ended halfway. The lane would otherwise be claimed for ever. An event waits unless the record knows
+-- that the lane has passed it. The number of bytes is estimated.
 local function recount(lane)
   local endpoint = lane.endpoint
   EventList.delete_fragment(lane.queue)

@@ -14,8 +14,8 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::health::FailureScope;
 use recadero_core::attempts::health::outage::Evidence;
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::clock::millis;
 use recadero_core::ids::LaneId;
+use recadero_core::process::clock::millis;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::lease::{Claim, ClaimRequest, Commit, CommitResult, LeaseStore as _, NextStep, ReadAhead};
 use recadero_core::store::records::{Config, DURATION_BUCKETS_MS};
@@ -198,7 +198,7 @@ impl RedisStore {
         let mut claims = match self.claim_lanes(&[request], &mut [None]).await {
             // The commit has succeeded all the same. The next claim of the lane reports the cause.
             Err(StoreError::Refused(_)) => {
-                return self.give_back(&commit.lane, commit.token).await.map(|()| NextStep::Ready);
+                return self.give_back(&[(commit.lane.clone(), commit.token)]).await.map(|()| NextStep::Ready);
             }
             claims => claims?,
         };

@@ -164,7 +164,6 @@ function Outcomes.commit_all(classes)
       request.batch = read_batch(outcome.batch.record)
       request.batch.rows = outcome.batch.rows
     end
-    if policy.may_hold == 0 then request.holds = 0 end
     local result, has_old_rows = Outcomes.commit(lanes[i], request, classes)
     results[i] = result
     -- A longer result has a lease.

@@ -55,8 +55,7 @@ end
 function OldRows.make_rows_old(endpoint, count)
   local rows, numbers = OldRows.take_oldest_rows(endpoint, count)
   for i = 1, #rows do
-    rows[i] = policy.packs_summaries == 1 and PackedSummary.of(endpoint, numbers[i], rows[i])
-      or make_numbered_row(numbers[i], summary_of(rows[i]))
+    rows[i] = PackedSummary.of(endpoint, numbers[i], rows[i]) or make_numbered_row(numbers[i], summary_of(rows[i]))
   end
   call_with_all('RPUSH', endpoint.log_summaries, rows)
 end

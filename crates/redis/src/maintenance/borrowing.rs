@@ -12,7 +12,6 @@ use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::borrowing::{Borrower, DROPS_PER_STEP, borrowed_bytes};
 use recadero_core::memory_pressure::relief::scale;
 use recadero_core::store::damage::{Omissions, StorePart};
-use recadero_core::store::format::FORMAT_BORROWING;
 use recadero_core::store::maintenance::Evicted;
 use recadero_core::store::{Result, StoreError};
 
@@ -45,7 +44,7 @@ impl RedisStore {
 
     /// The same, or `None` if the server has to be asked.
     pub(crate) fn recently_lends_to(&self, workspace: &WorkspaceId) -> Option<bool> {
-        if !self.policy.backlog_borrow || self.registration.format() < FORMAT_BORROWING {
+        if !self.policy.backlog_borrow {
             return Some(false);
         }
         let readings = self.limit_readings.lock();

@@ -24,7 +24,7 @@ if not args.began_ms then
     return nil
   end
   for _, lane in ipairs(call('ZRANDMEMBER', due_healthy, SAMPLED_LANES)) do request(string.match(lane, '^(.*)%.%d+%.%d+$')) end
-  -- The gauges show these two, and an older release may have delivered their events.
+  -- The gauges show these two.
   request(oldest[1])
   request(oldest_enabled[1])
 end

@@ -68,7 +68,7 @@ function Maintain.plan_for_events(endpoint)
     local first = lane.waiting_events > 0 and clock.may_expire and Oldest.first_droppable(lane, Maintain.may_head_expire)
     if first then plan(endpoint, math.max(first.at_ms, list.restored_ms) + policy.backlog_age_ms) end
   end
-  if clock.may_expire and policy.may_hold == 1 and list.unwarned_since_ms > 0 then
+  if clock.may_expire and list.unwarned_since_ms > 0 then
     plan(endpoint, math.max(list.unwarned_since_ms + policy.expiry_warning_after_ms,
       list.expiry_warned_ms + DROP_WARNING_INTERVAL_MS))
   end
@@ -142,7 +142,8 @@ function Maintain.visit(endpoint)
     call('UNLINK', endpoint.resent)
   end
   Maintain.repair_lanes(endpoint)
-  Dropped.repair(endpoint)
+  -- This fails if the dropped list is damaged, which is how the damage is reported.
+  DroppedList.sizes(endpoint)
   if clock.may_expire and list.events > 0 then Retention.delete_expired_dropped(endpoint) end
   load_retention(endpoint.workspace)
   Retention.delete_expired_rows(endpoint)

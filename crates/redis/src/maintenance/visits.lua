@@ -24,9 +24,9 @@ local function forget_visits(partition, path)
   call('SREM', partition.paced, path)
 end
 
--- The limits from which the times of visits follow.
+-- The limits from which the times of visits follow. The text is stored, and each change of it has all visits planned again.
 local function planned_limits()
-  return policy.backlog_age_ms .. ' ' .. policy.dropped_retention_ms .. ' ' .. policy.log_age_ms .. ' ' .. policy.may_hold
+  return policy.backlog_age_ms .. ' ' .. policy.dropped_retention_ms .. ' ' .. policy.log_age_ms .. ' 1'
     .. ' ' .. policy.default_plan .. policy.entitled_plans .. ' ' .. policy.recovery_waits_ms
 end
 

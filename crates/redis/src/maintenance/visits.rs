@@ -6,11 +6,11 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::leases::clock_steps::WaitLimits;
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::memory_pressure::report::{EndpointMemory, Footprint};
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::dropped_events::DroppedEvents;

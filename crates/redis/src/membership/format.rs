@@ -19,8 +19,8 @@ use std::sync::{Arc, OnceLock};
 
 use recadero_core::names;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
-use recadero_core::roles::{Census, Roles};
-use recadero_core::store::format::MigrationStep;
+use recadero_core::process::roles::{Census, Roles};
+use recadero_core::store::format::{FORMAT_PREVIOUS, MigrationStep};
 use recadero_core::store::{Result, StoreError};
 use redis::Value;
 use tokio::sync::watch;
@@ -30,14 +30,14 @@ use super::scripts::{Register, RegistrationReply};
 use crate::RedisStore;
 use crate::connection::reply::{array_of, number, optional_string};
 use crate::connection::{Connection, store_error};
-use crate::schema::SCHEMA_VERSION;
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::keys::Keys;
 use crate::schema::texts::{ABSENT, ProcessText};
 use crate::scripts::arguments::{Digits, Key};
+use recadero_core::store::format::FORMAT_NEWEST;
 
-/// The oldest format that this release serves without a migration.
-pub(crate) const FORMAT_OLDEST_SERVED: u64 = 3;
+/// From this format on, `migrate` changes only the number.
+pub(crate) const FORMAT_OLDEST_IN_PLACE: u64 = 3;
 
 /// A process without a heartbeat for this long is no longer registered.
 pub(crate) const PROCESS_TIMEOUT_MS: u64 = 10_000;
@@ -75,7 +75,7 @@ names! {
 impl StoredFormat {
     /// What a store that was never used would begin with.
     pub const UNUSED: Self = Self {
-        schema: SCHEMA_VERSION,
+        schema: FORMAT_NEWEST,
         partitions: None,
         raising_from: None,
         old_keys: OldKeysState::Untouched,
@@ -97,7 +97,7 @@ impl StoredFormat {
         }
         // Another process may set the fields at the same time. Its values apply if it was first.
         let mut commands = redis::pipe();
-        commands.cmd("HSETNX").arg(keys.meta()).arg("schema").arg(SCHEMA_VERSION);
+        commands.cmd("HSETNX").arg(keys.meta()).arg("schema").arg(FORMAT_NEWEST);
         commands.cmd("HSETNX").arg(keys.meta()).arg("partitions").arg(partitions);
         connection.send_all(&commands).await.map_err(store_error)?;
         let stored = Self::read(connection, keys).await?;
@@ -126,7 +126,7 @@ impl StoredFormat {
 
     pub fn pending(self) -> Option<MigrationStep> {
         match self.old_keys {
-            _ if self.format() < SCHEMA_VERSION => Some(MigrationStep::Migrate),
+            _ if self.format() < FORMAT_NEWEST => Some(MigrationStep::Migrate),
             OldKeysState::Converted | OldKeysState::Removing => Some(MigrationStep::Clean),
             _ => None,
         }
@@ -134,7 +134,7 @@ impl StoredFormat {
 
     /// Refuses a format that a process cannot start on. That includes one that `migrate` is about to set.
     pub fn check_start(self) -> Result<()> {
-        check_served(self.schema.max(FORMAT_OLDEST_SERVED)).and_then(|()| check_served(self.format()))
+        check_served(self.schema.max(FORMAT_PREVIOUS)).and_then(|()| check_served(self.format()))
     }
 
     pub fn check_partitions(self, partitions: u16) -> Result<()> {
@@ -150,13 +150,16 @@ impl StoredFormat {
 /// Refuses a format that this release cannot serve.
 pub(crate) fn check_served(format: u64) -> Result<()> {
     let advice = match format {
-        FORMAT_OLDEST_SERVED..=SCHEMA_VERSION => return Ok(()),
-        ..FORMAT_OLDEST_SERVED => "stop the old release and run `recadero migrate`, which keeps all data",
+        FORMAT_PREVIOUS..=FORMAT_NEWEST => return Ok(()),
+        ..FORMAT_OLDEST_IN_PLACE => "stop the old release and run `recadero migrate`, which keeps all data",
+        FORMAT_OLDEST_IN_PLACE..FORMAT_PREVIOUS => {
+            "run `recadero migrate`, which keeps all data. If the previous release is still running, use its `migrate`, \
+             which needs no downtime"
+        }
         _ => "use a newer release",
     };
     Err(StoreError::Refused(format!(
-        "the store has schema version {format}, but this release serves versions {FORMAT_OLDEST_SERVED} to \
-         {SCHEMA_VERSION}; {advice}"
+        "the store has format {format}, but this release serves formats {FORMAT_PREVIOUS} and {FORMAT_NEWEST}; {advice}"
     )))
 }
 
@@ -212,16 +215,19 @@ impl Registration {
 
 impl RedisStore {
     /// Lets each heartbeat tell the other processes which roles of this one work. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn report_roles(&self, working: impl Fn() -> Roles + Send + Sync + 'static) {
         self.registration.working.get_or_init(|| Box::new(working));
     }
 
     /// Waits until a heartbeat finds a format that this release cannot serve. The process has to stop then. Returns why.
+    ///
+    /// An earlier format comes from a restored backup. The process waits for `migrate`, unless that has to move the keys.
     pub async fn until_format_is_unknown(&self) -> StoreError {
         let mut known = self.registration.known.subscribe();
         loop {
-            if let Err(error) = check_served(known.borrow_and_update().format()) {
+            let format = known.borrow_and_update().format();
+            let waits_for_migration = (FORMAT_OLDEST_IN_PLACE..FORMAT_PREVIOUS).contains(&format);
+            if !waits_for_migration && let Err(error) = check_served(format) {
                 return error;
             }
             known.changed().await.expect("the store has the sender");
@@ -235,7 +241,7 @@ impl RedisStore {
         let working = working.get().map(|working| census::working_text(working()));
         let process = ProcessText {
             seen_ms: 0,
-            newest_format: SCHEMA_VERSION,
+            newest_format: FORMAT_NEWEST,
             version: env!("CARGO_PKG_VERSION"),
             member: member.unwrap_or(ABSENT),
             name,
@@ -252,7 +258,7 @@ impl RedisStore {
         });
         let RegistrationReply { now_ms, format, processes } = call.run(connection).await?;
         let Some(stored) = StoredFormat::decode(format)? else { return Ok(()) };
-        let counted = census::count(processes.iter().filter_map(|text| ProcessText::parse(text)), stored.format());
+        let counted = census::count(processes.iter().filter_map(|text| ProcessText::parse(text)));
         census.send_replace(Some(counted));
         self.telemetry.emit(&TelemetryEvent::Census { census: counted });
         let before = known.send_replace(stored);

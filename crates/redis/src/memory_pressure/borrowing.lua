@@ -1,9 +1,8 @@
 -- Backlogs beyond the plain limits. The rules are those of `memory_pressure::borrowing`.
 --
--- A borrower's hash has the field `borrows`, and the partition's hash `borrowers` lists it for deliverers. A measurement
+-- A borrower's hash has the field `borrows`, and the partition's hash `borrowers` has a field for it. A measurement
 -- ends the loan in both keys.
 --@include lanes/backlog
---@records borrower measured_lane
 --@constants BORROW_FACTOR
 
 -- Returns the lanes whose events count towards the limits. If a queue was deleted or has the wrong type, its lane still counts
@@ -34,17 +33,9 @@ local function limits_of(endpoint, lends)
   return factor * policy.backlog_events, factor * policy.backlog_bytes
 end
 
-local function borrower_record(endpoint)
-  local texts, list = {}, DroppedList.of(endpoint)
-  for i, lane in ipairs(endpoint.lanes) do
-    texts[i] = make_measured_lane(lane.id, lane.kept_events, lane.waiting_events, lane.waiting_bytes)
-  end
-  return make_borrower(0, endpoint.last_seq, Generations.stored(endpoint), list.events, list.bytes, table.concat(texts, ','))
-end
-
 local function borrow_if_needed(endpoint, limited, lends)
   if lends and exceeds_plain_limits(endpoint, limited) then call('HSETNX', endpoint.key, 'borrows', '1') end
   if not has_loan(endpoint) then return end
   -- If the list is damaged, deliverers report that, and the limits still apply.
-  redis.pcall('HSETNX', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), borrower_record(endpoint))
+  redis.pcall('HSETNX', endpoint.workspace.partition.borrowers, endpoint_path(endpoint), '')
 end

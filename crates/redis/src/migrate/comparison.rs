@@ -18,7 +18,6 @@ use crate::schema::{EndpointRecord, LaneRecord};
 
 /// How much there is of each kind of data.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Counts {
     pub workspaces: u64,
     pub endpoints: u64,

@@ -18,9 +18,9 @@ use crate::connection::reply::{array_of, bytes, number};
 use crate::connection::{FORMAT_IN_NAME, is_command_unavailable, store_error};
 use crate::membership::MEMBER_TIMEOUT_MS;
 use crate::membership::format::PROCESS_TIMEOUT_MS;
-use crate::schema::SCHEMA_VERSION;
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::ProcessText;
+use recadero_core::store::format::FORMAT_NEWEST;
 
 /// The pause between two looks at a process that may have just stopped.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
@@ -65,9 +65,7 @@ impl OldProcesses {
         for line in list.lines().filter(|line| field(line, "db") == database) {
             let name = field(line, "name");
             let newest = name.rsplit_once(FORMAT_IN_NAME).and_then(|(_, format)| format.parse::<u64>().ok());
-            if name.starts_with("recadero-")
-                && name.contains('@')
-                && newest.is_none_or(|newest| newest < SCHEMA_VERSION)
+            if name.starts_with("recadero-") && name.contains('@') && newest.is_none_or(|newest| newest < FORMAT_NEWEST)
             {
                 self.seen.insert(name.to_owned());
             } else if format == format_1::FORMAT && name.is_empty() && field(line, "cmd").starts_with("eval") {
@@ -120,7 +118,7 @@ impl Migration {
                 continue;
             };
             deliverers.remove(process.member);
-            if process.newest_format < SCHEMA_VERSION && now_ms < process.seen_ms + PROCESS_TIMEOUT_MS {
+            if process.newest_format < FORMAT_NEWEST && now_ms < process.seen_ms + PROCESS_TIMEOUT_MS {
                 old.insert(field, (format!("{} (version {})", process.name, process.version), process.seen_ms));
             }
         }

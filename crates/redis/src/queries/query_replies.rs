@@ -5,13 +5,12 @@ use std::sync::Arc;
 
 use recadero_core::attempts::health::outage::{LastFailure, Trials};
 use recadero_core::attempts::health::{Health, LaneNumber, Probe};
-use recadero_core::clock::HOUR_MS;
 use recadero_core::ids::{EventId, EventType};
+use recadero_core::process::clock::HOUR_MS;
 use recadero_core::reporting::notice::{DisableReason, DropReason};
 use recadero_core::settings::pace::{GentleStart, Pace};
-use recadero_core::settings::policy::{OnExhausted, Policy};
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::Result;
-use recadero_core::store::format::FORMAT_HOLDING;
 use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::queue_place::QueuePlace;
 use recadero_core::store::queued_event::QueuedEvent;
@@ -39,7 +38,6 @@ pub(crate) fn read_endpoint(
     reply: &EndpointReply,
     is_paused: bool,
     policy: &Policy,
-    format: u64,
 ) -> Result<Endpoint> {
     let known = |at_ms: u64| (at_ms > 0).then_some(at_ms);
     let EndpointReply { dropped, last_attempt, .. } = reply;
@@ -60,10 +58,7 @@ pub(crate) fn read_endpoint(
             gone: dropped.gone,
             ..DroppedSummary::new(dropped.events, known(dropped.oldest_ms), policy.limits.dropped_retention)
         },
-        on_exhausted: match format >= FORMAT_HOLDING {
-            true => config.on_exhausted.unwrap_or(policy.on_exhausted),
-            false => OnExhausted::Drop,
-        },
+        on_exhausted: config.on_exhausted.unwrap_or(policy.on_exhausted),
         config: Arc::unwrap_or_clone(config),
         paused: is_paused,
         disabled,
@@ -250,7 +245,7 @@ pub(crate) fn read_dropped_event(
     published: impl Fn(StoredEvent) -> Result<QueuedEvent>,
 ) -> Result<Row<DroppedEvent>> {
     let (dropped_ms, reason, metadata) = split_dropped(&entry)?;
-    let stored = StoredEvent::decode_with_shared_body(metadata.as_bytes(), body, shared_body)?;
+    let stored = StoredEvent::decode_shared_body(metadata.as_bytes(), body, shared_body)?;
     let (seq, event) = (stored.seq, published(stored)?);
     Ok((seq, reason.map(|reason| DroppedEvent { seq, dropped_ms, reason, event })))
 }

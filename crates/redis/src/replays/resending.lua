@@ -13,13 +13,8 @@ end
 local function push_again(targets, metadata, body)
   local event = read_metadata(metadata)
   local lane = lane_of(event.contact, targets)
-  -- If somebody has shortened the list, the copy must not pass for a kept event.
-  if not is_complete(lane) then
-    recount(lane)
-    clear_head(lane)
-  end
   event.resent = 1
-  if policy.keeps_original_seq == 1 and not string.find(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '%d') then
+  if not string.find(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '%d') then
     event.unknown = ORIGINAL_SEQ_PREFIX .. decimal(event.seq) .. (event.unknown == '' and '' or ' ' .. event.unknown)
   end
   local pushed = string.match(pack_metadata(event), METADATA_FROM_BYTES)

@@ -4,11 +4,11 @@ use recadero_core::attempts::batch::{BATCH_ID_PREFIX, CEILING_MS, SPLITS_MAX};
 use recadero_core::attempts::health::outage::{CLOSE_MS, TRIAL_WAIT_MS, TRIAL_WAIT_MS_MAX};
 use recadero_core::attempts::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
 use recadero_core::attempts::quota::TOKEN_FAILURE_INTERVAL_MS;
-use recadero_core::clock::{HOUR_MS, millis};
 use recadero_core::leases::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_MS};
 use recadero_core::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
 use recadero_core::memory_pressure::borrowing::{BORROW_FACTOR, SLACK_BYTES_MAX, SLACK_EVENTS_MAX, SLACK_PARTS};
 use recadero_core::memory_pressure::history::ROWS_FLOOR;
+use recadero_core::process::clock::{HOUR_MS, millis};
 use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
 use recadero_core::reporting::delay_warnings::{
     DELAY_LOOK_MS, DELAY_LOOK_MS_MAX, DELAY_PERIOD_MS, DELAY_WARNING_PREFIX, LATE_AFTER_MS, LONG_DELAY_MS,

@@ -1,5 +1,5 @@
 //! The stored bytes. Two releases share them during an upgrade: if one of these tests has to change, see whether
-//! [`SCHEMA_VERSION`] has to rise.
+//! [`FORMAT_NEWEST`] has to rise.
 
 use std::fmt::Debug;
 
@@ -151,19 +151,6 @@ fn stored_format_of_text_records() {
         (GenerationListText { version: "1", generations: "g" }.text(), "1 g"),
         (GenerationText { number: 1, lanes: 2, first_seq: 3, busy: 4 }.text(), "1:2:3:4"),
         (EndedGenerationText { number: 1, lanes: 2, ended_ms: 3 }.text(), "1:2:3"),
-        (
-            BorrowerText {
-                is_unreadable: 0,
-                last_seq: 1,
-                generations: "g",
-                dropped_events: 2,
-                dropped_bytes: 3,
-                lanes: "l",
-            }
-            .text(),
-            "0 1 g 2 3 l",
-        ),
-        (MeasuredLaneText { id: "i", kept_events: 1, waiting_events: 2, waiting_bytes: 3 }.text(), "i:1:2:3"),
         (DeletedEndpointText { shares_bodies: 1, generations: "g" }.text(), "1 g"),
         (RateText { interval_us: 1, burst: 2 }.text(), "1 2"),
         (RetentionText { log_age_ms: ABSENT, deletes_payloads: 1 }.text(), "- 1"),

@@ -184,34 +184,6 @@ text_record! {
 }
 
 text_record! {
-    /// A value of the hash `borrowers`: the endpoint when its loan began. Only the release of format 7 reads it.
-    struct BorrowerText<'a> as "borrower" separated by ' ' {
-        /// 1 if its hash could not be read.
-        is_unreadable: u8,
-        /// As in the record `endpoint`.
-        last_seq: u64,
-        /// Its records `ended_generation` and `generation`, separated by commas.
-        generations: &'a str,
-        /// The size of its dropped list.
-        dropped_events: u64,
-        dropped_bytes: u64,
-        /// Records `measured_lane`, separated by commas.
-        lanes: &'a str,
-    }
-}
-
-text_record! {
-    /// The counts of a borrower's lane, as in the record `lane`.
-    struct MeasuredLaneText<'a> as "measured_lane" separated by ':' {
-        /// `<generation>.<index>`
-        id: &'a str,
-        kept_events: u64,
-        waiting_events: u64,
-        waiting_bytes: u64,
-    }
-}
-
-text_record! {
     /// A value of the hash `purging`.
     struct DeletedEndpointText<'a> as "deleted_endpoint" separated by ' ' {
         /// As in the record `endpoint`.
@@ -318,8 +290,6 @@ pub(super) const FORMATS: &[TextFormat] = &[
     EndpointNoticeText::FORMAT,
     GenerationListText::FORMAT,
     EndedGenerationText::FORMAT,
-    BorrowerText::FORMAT,
-    MeasuredLaneText::FORMAT,
     DeletedEndpointText::FORMAT,
     RateText::FORMAT,
     PostponementText::FORMAT,

@@ -20,7 +20,7 @@ use http::Uri;
 use hyper_rustls::{HttpsConnector, MaybeHttpsStream};
 use hyper_util::client::legacy::connect::Connection as _;
 use hyper_util::rt::TokioIo;
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use rustls::{AlertDescription, ClientConfig};
 use tokio::time::Instant;
 use tower_service::Service;

@@ -72,7 +72,6 @@ impl EgressProxy {
     }
 
     /// Lets new tunnels take their user and password from `renewal`.
-    #[doc(hidden)]
     #[must_use]
     pub fn renewing(self, renewal: Renewal<Self>) -> Self {
         Self { renewal, ..self }

@@ -10,11 +10,10 @@
 
 use std::sync::Arc;
 
-use recadero_core::clock::Clock;
 use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::process::clock::Clock;
 use recadero_core::security::renewal::Renewal;
-use recadero_core::webhook::client_certificate;
-use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::client_certificate::{self, CertificateProblem};
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use rustls::sign::SingleCertAndKey;

@@ -34,10 +34,6 @@ pub struct SystemLookup {
     loaded: Mutex<Loaded>,
 }
 
-// The library promises unwind safety, which a lock of `parking_lot` does not imply.
-impl std::panic::RefUnwindSafe for SystemLookup {}
-impl std::panic::UnwindSafe for SystemLookup {}
-
 /// The loaded configuration.
 #[derive(Default)]
 struct Loaded {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use http::header::SERVER;
 use http::{HeaderMap, HeaderName};
 use parking_lot::Mutex;
-use recadero_core::clock::Clock;
+use recadero_core::process::clock::Clock;
 use recadero_core::webhook::IDLE_MAX;
 use url::Url;
 

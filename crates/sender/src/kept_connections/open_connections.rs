@@ -33,8 +33,8 @@ use std::time::Duration;
 
 use lru::LruCache;
 use parking_lot::Mutex;
-use recadero_core::clock::Clock;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::Clock;
 use tokio::net::TcpStream;
 use tokio::time::sleep;
 use url::Url;

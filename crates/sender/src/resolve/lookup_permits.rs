@@ -2,8 +2,8 @@
 //!
 //! Customers choose the names, and a lookup that no name server answers holds its permit for seconds.
 
+use recadero_core::flow::keyed_permits::{KeyedPermits, Permit};
 use recadero_core::ids::WorkspaceId;
-use recadero_core::keyed_permits::{KeyedPermits, Permit};
 
 use crate::descriptors;
 use crate::resolve::SOCKETS_PER_LOOKUP;

@@ -14,55 +14,6 @@ const OWN_MODULES: &str = "recadero";
 /// outage, and some of them are expected, such as the absence of a queue. A filter that mentions lapin enables them.
 const WITHOUT_LAPIN: &str = "lapin=off";
 
-/// Names that modules have in other releases, each with its name in this one. A filter may use either.
-const OTHER_NAMES: [(&str, &str); 45] = [
-    ("recadero::command", "recadero::cli"),
-    ("recadero::command::dev", "recadero::dev"),
-    ("recadero::consume", "recadero_intake"),
-    ("recadero::consume::amqp", "recadero_amqp"),
-    ("recadero::deliver", "recadero_delivery"),
-    ("recadero::deliver::guard", "recadero_sender::dns"),
-    ("recadero::deliver::send", "recadero_sender"),
-    ("recadero::deliver::sweeper", "recadero_delivery::maintenance"),
-    ("recadero::notify", "recadero_notify"),
-    ("recadero::notify::mail", "recadero_notify::smtp"),
-    ("recadero::observe", "recadero_telemetry"),
-    ("recadero::observe::trace", "recadero_telemetry::otlp"),
-    ("recadero::operate", "recadero_api"),
-    ("recadero::operate::console", "recadero_console"),
-    ("recadero::store::redis", "recadero_redis"),
-    ("recadero::store::redis::intake", "recadero_redis::append"),
-    ("recadero::store::redis::server", "recadero_redis::connection"),
-    ("recadero_api::sample", "recadero_api::setup::sample"),
-    ("recadero_api::token_generations", "recadero_api::access::token_generations"),
-    ("recadero_cli::cli", "recadero::cli"),
-    ("recadero_cli::config", "recadero::config"),
-    ("recadero_cli::dns", "recadero_sender::dns"),
-    ("recadero_cli::notify", "recadero_notify"),
-    ("recadero_cli::observe::event_schemas", "recadero_telemetry::event_schemas"),
-    ("recadero_cli::observe::otlp", "recadero_telemetry::otlp"),
-    ("recadero_clients::consume::amqp", "recadero_amqp"),
-    ("recadero_clients::observe::health", "recadero_telemetry::health"),
-    ("recadero_clients::observe::metrics", "recadero_telemetry::metrics"),
-    ("recadero_clients::store::redis", "recadero_redis"),
-    ("recadero_clients::tls", "recadero_core::security::tls"),
-    ("recadero_core::observe::log", "recadero_telemetry::log"),
-    ("recadero_delivery::consume", "recadero_intake"),
-    ("recadero_delivery::deliver", "recadero_delivery"),
-    ("recadero_delivery::deliver::resolve", "recadero_sender::resolve"),
-    ("recadero_delivery::deliver::send", "recadero_sender"),
-    ("recadero_delivery::notify", "recadero_notify"),
-    ("recadero_dev::app", "recadero::app"),
-    ("recadero_dev::command", "recadero::command"),
-    ("recadero_dev::dev", "recadero::dev"),
-    ("recadero_redis::commit", "recadero_redis::lease::commit"),
-    ("recadero_redis::format", "recadero_redis::membership::format"),
-    ("recadero_web::api", "recadero_api"),
-    ("recadero_web::api::sample", "recadero_api::setup::sample"),
-    ("recadero_web::api::token_generations", "recadero_api::access::token_generations"),
-    ("recadero_web::console", "recadero_console"),
-];
-
 const EXPECTED: &str = "expected off, error, warn, info, debug or trace, or a filter such as info,recadero=debug";
 
 /// Checks a filter.
@@ -91,27 +42,11 @@ fn applies_to_own_lines(directive: &str) -> bool {
 
 pub(super) fn parse_filter(text: &str) -> Result<Targets, ParseError> {
     let without_lapin = Some(WITHOUT_LAPIN).filter(|_| !text.contains("lapin"));
-    let written: Targets = directives(text).chain(without_lapin).collect::<Vec<_>>().join(",").parse()?;
-    // Of two levels for a module, the later one applies. So it is the one of the longer name, or the one that was written.
-    let mut levels: Vec<_> = written.iter().collect();
-    levels.sort_by_key(|(name, _)| name.len());
-    let added = levels.iter().flat_map(|(name, level)| own_names(name).map(|own| (own, *level)));
-    let all = Targets::new().with_targets(added).with_targets(written.iter());
-    Ok(written.default_level().into_iter().fold(all, Targets::with_default))
-}
-
-/// The modules that a name from another release stands for, as far as the name itself does not cover them.
-fn own_names(name: &str) -> impl Iterator<Item = String> {
-    OTHER_NAMES.iter().filter_map(move |(other, own)| match name.strip_prefix(other) {
-        Some(submodule) => Some(format!("{own}{submodule}")),
-        None => (other.starts_with(name) && !own.starts_with(name)).then(|| (*own).to_owned()),
-    })
+    directives(text).chain(without_lapin).collect::<Vec<_>>().join(",").parse()
 }
 
 #[cfg(test)]
 mod tests {
-    use tracing::Level;
-
     use super::*;
 
     #[test]
@@ -121,39 +56,6 @@ mod tests {
             levels.into_iter().chain(["info,recadero=debug", "recadero_delivery=trace", "warn,hyper=debug", "info,"])
         {
             assert_eq!(check_filter(text), Ok(()), "{text}");
-        }
-    }
-
-    #[test]
-    fn a_filter_may_name_modules_as_other_releases_do() {
-        let filter = "warn,recadero_core=debug,recadero_delivery::deliver=info,recadero_delivery::notify::mail=off";
-        let filter = parse_filter(filter).unwrap();
-        let shows = |module, level| filter.would_enable(module, &level);
-        assert!(shows("recadero_telemetry::log", Level::DEBUG) && !shows("recadero_telemetry::otlp", Level::INFO));
-        assert!(shows("recadero_delivery::worker", Level::INFO) && shows("recadero_sender::egress", Level::INFO));
-        assert!(!shows("recadero_notify::mail", Level::ERROR) && shows("recadero_notify", Level::WARN));
-    }
-
-    #[test]
-    fn a_filter_of_the_first_release_selects_the_same_lines() {
-        for (name, module) in [
-            ("recadero::command", "recadero::cli::serve::startup"),
-            ("recadero::command", "recadero::dev::traffic"),
-            ("recadero::command::serve", "recadero::cli::serve"),
-            ("recadero::deliver", "recadero_delivery::claims"),
-            ("recadero::deliver::guard::system", "recadero_sender::dns::system"),
-            ("recadero::deliver::sweeper", "recadero_delivery::maintenance"),
-            ("recadero::notify::mail", "recadero_notify::smtp"),
-            ("recadero::observe::log", "recadero_telemetry::log"),
-            ("recadero::observe::trace::export", "recadero_telemetry::otlp::export"),
-            ("recadero::operate", "recadero_api::serve"),
-            ("recadero::store", "recadero_redis::open"),
-        ] {
-            let only = parse_filter(&format!("off,{name}=info")).unwrap();
-            assert!(only.would_enable(module, &Level::INFO), "{name} shows {module}");
-            assert!(!only.would_enable("recadero::app", &Level::ERROR), "{name} shows nothing else");
-            let without = parse_filter(&format!("info,{name}=off")).unwrap();
-            assert!(!without.would_enable(module, &Level::ERROR), "{name} hides {module}");
         }
     }
 

@@ -86,39 +86,6 @@ fn a_failed_attempt_is_one_line_with_fields() {
 }
 
 #[test]
-fn lines_keep_the_fields_of_the_first_release() {
-    let (lane, workspace) = (&LaneId::parse("acme/ep_a.1.0").expect("a lane"), &WorkspaceId::trusted("acme"));
-    let (event_id, event_type) = (&EventId::trusted("e1"), &EventType::trusted("message.sent"));
-    let duration = Duration::from_millis(12);
-    let attempted = |outcome| TelemetryEvent::Attempted {
-        lane,
-        event_id,
-        event_type,
-        traceparent: None,
-        attempt: 1,
-        outcome,
-        status: None,
-        detail: None,
-        duration,
-        reconnected: false,
-        latency: None,
-        queued: false,
-        retry_in: None,
-    };
-    let of_attempt = [r#""event":"e1""#, r#""took_ms":12"#];
-    for (event, fields) in [
-        (TelemetryEvent::Routed { event_type, workspace, event_id, lanes: 1, traceparent: None }, &of_attempt[..1]),
-        (TelemetryEvent::Duplicate { workspace, event_id, traceparent: None }, &of_attempt[..1]),
-        (attempted(Outcome::Delivered), &of_attempt[..]),
-        (attempted(Outcome::Failed(FailureReason::Status)), &of_attempt[..]),
-        (TelemetryEvent::StoreOperation { operation: StoreOperation::Append, duration }, &[r#""took_us":12000"#][..]),
-    ] {
-        let line = log(tracing::Level::TRACE, &[event]);
-        assert!(fields.iter().all(|field| line.contains(field)), "{fields:?} in {line}");
-    }
-}
-
-#[test]
 fn every_line_about_an_event_names_its_workspace_endpoint_and_trace() {
     let lane = LaneId::parse("acme/ep_a.1.0").expect("a lane");
     let (workspace, endpoint) = (&WorkspaceId::trusted("acme"), &EndpointId::trusted("ep_a"));

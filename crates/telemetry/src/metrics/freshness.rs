@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use prometheus::proto::{Metric, MetricFamily};
-use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::process::clock::Clock;
 
 /// How long a measurement is shown. Each is repeated every five seconds or more often.
 const SHOWN_FOR: Duration = Duration::from_secs(15);

@@ -7,7 +7,7 @@
 use std::fs;
 
 use prometheus::{Counter, Gauge, IntGauge, Registry};
-use recadero_core::clock::{Clock, processor_time};
+use recadero_core::process::clock::{Clock, processor_time};
 use rustix::process::{Resource, getrlimit};
 
 use super::factory::Factory;

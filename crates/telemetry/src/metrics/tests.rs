@@ -214,7 +214,7 @@ fn the_process_is_described_as_by_other_prometheus_clients() {
         assert!(value > 0.0, "{name}: {value}");
     }
     let started_at: f64 = value(&metrics, "process_start_time_seconds").parse().expect("a number");
-    let age = recadero_core::clock::Clock::system().unix().as_secs_f64() - started_at;
+    let age = recadero_core::process::clock::Clock::system().unix().as_secs_f64() - started_at;
     assert!((0.0..60.0).contains(&age), "{age}");
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use recadero_core::events::trace::Traceparent;
-use recadero_core::sensitive::Sensitive;
+use recadero_core::security::sensitive::Sensitive;
 
 /// The settings for tracing.
 #[derive(Clone, Debug)]

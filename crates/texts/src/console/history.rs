@@ -408,10 +408,6 @@ texts! {
             es: "Ahora no se pueden leer los eventos antiguos, así que estos son solo los más recientes. Para reenviarlos \
                  todos, vuelve a intentarlo en unos minutos.",
         }
-        older_left_out(events: u64, until: &str) {
-            en: format!("This leaves out {} from before {until}. Resend the period until then separately.", En.events(events)),
-            es: format!("Esto deja fuera {} de antes del {until}. Reenvía por separado el periodo anterior.", Es.events(events)),
-        }
         include_discarded {
             en: "Include events that were skipped or discarded by hand",
             es: "Incluir los eventos omitidos o descartados a mano",

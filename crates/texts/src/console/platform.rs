@@ -1,7 +1,7 @@
 //! The texts of the pages for administrators, and of the demo.
 
+use recadero_core::process::roles::Role;
 use recadero_core::reporting::notice::Channel;
-use recadero_core::roles::Role;
 use recadero_core::store::notice_status::NoticeStatus;
 
 use crate::Locale::En;

@@ -1,6 +1,6 @@
 //! Files that import endpoints, and `recadero endpoints export --with-secrets`.
 
-use recadero::webhook::sign::Secret;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use super::{all_workspaces, apply};

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use clap::Args;
 use recadero::config::ServeOptions;
@@ -12,7 +11,7 @@ use super::{NO_ROOTS, PRESET, borrowed};
 use crate::command_line::dev::start_empty;
 use crate::rig::ca::Ca;
 use crate::rig::ports::Port;
-use crate::rig::recadero::{ADMIN_TOKEN, HTTP, PROGRAM, Process, run};
+use crate::rig::recadero::{ADMIN_TOKEN, HTTP, Process, run};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::{TIMEOUT, until};
 use crate::service::Service;
@@ -107,6 +106,7 @@ async fn every_variable_works_or_is_refused_by_name_whatever_slip_it_has() {
         let mut variables: Vec<_> = valid.iter().map(|(name, value)| (name, slip.of(value))).collect();
         // The defaults of these are ports that the test does not own, so only the offline check gets them without a value.
         if slip == Slip::NoValue {
+            variables.retain(|(name, _)| !["SSL_CERT_FILE", "TOKIO_WORKER_THREADS"].contains(&name.as_str()));
             let waivers = variables.iter_mut().find(|(name, _)| *name == "RECADERO_RUN_WITHOUT").unwrap();
             waivers.1 = "archive,encryption,mail".to_owned();
             assert_eq!(run(&["doctor", "--offline", "--roles", "router"], &borrowed(&variables)).await.0, 0);
@@ -117,7 +117,9 @@ async fn every_variable_works_or_is_refused_by_name_whatever_slip_it_has() {
             }
         }
         while let Some(name) = refused(&borrowed(&variables)).await {
-            assert!(matches!(slip, Slip::NoScheme | Slip::NoValue), "{name} is not cleaned of {slip:?}");
+            let is_white_space = matches!(slip, Slip::Newline | Slip::CarriageReturn | Slip::Spaces);
+            let is_trimmed = ["RECADERO_", "AWS_", "OTEL_"].iter().any(|prefix| name.starts_with(prefix));
+            assert!(!is_white_space || !is_trimmed, "{name} is not trimmed of {slip:?}");
             let (_, value) = variables.iter_mut().find(|(own, _)| **own == name).expect(&name);
             assert_ne!(*value, valid[&name], "{name} is refused without the slip {slip:?}");
             value.clone_from(&valid[&name]);
@@ -126,7 +128,10 @@ async fn every_variable_works_or_is_refused_by_name_whatever_slip_it_has() {
         let health = format!("http://127.0.0.1:{}/healthz", ops.number());
         until(&format!("it starts with {slip:?}"), TIMEOUT, async || HTTP.get(&health).send().await.is_ok()).await;
         assert_eq!(process.term(TIMEOUT).await, 0);
-        assert!(!process.log().contains(SECRET) && !process.log().contains("it is ignored"), "{slip:?}");
+        // OpenTelemetry's specification has an invalid value ignored, with a warning.
+        let is_ignored =
+            |line: &str| line.contains("it is ignored") && !(slip == Slip::Quotes && line.contains("OTEL_"));
+        assert!(!process.log().contains(SECRET) && !process.log().lines().any(is_ignored), "{slip:?}");
     }
 }
 
@@ -160,6 +165,8 @@ async fn a_value_that_a_library_cannot_use_is_refused_by_name() {
         ("AWS_VIRTUAL_HOSTED_STYLE_REQUEST", "perhaps"),
         ("RECADERO_ARCHIVE_URL", "s3://`bucket`"),
         ("OTEL_EXPORTER_OTLP_ENDPOINT", &format!("{with_password}/a b")),
+        ("SSL_CERT_FILE", ""),
+        ("TOKIO_WORKER_THREADS", ""),
         ("TOKIO_WORKER_THREADS", "0"),
         ("TOKIO_WORKER_THREADS", "500m"),
     ] {
@@ -173,8 +180,7 @@ async fn a_value_that_a_library_cannot_use_is_refused_by_name() {
 
 #[tokio::test]
 async fn the_variables_of_commands_work_or_are_refused_by_name() {
-    // A token in quotation marks is valid with them and without.
-    let dev = start_empty(&PRESET, &[("RECADERO_ADMIN_TOKENS", &Slip::Quotes.of(ADMIN_TOKEN))]).await;
+    let dev = start_empty(&PRESET, &[("RECADERO_ADMIN_TOKENS", ADMIN_TOKEN)]).await;
     let valid = [
         ("RECADERO_API_URL", &*dev.http()),
         ("RECADERO_API_TOKEN", ADMIN_TOKEN),
@@ -185,6 +191,7 @@ async fn the_variables_of_commands_work_or_are_refused_by_name() {
         let variables = valid.map(|(name, value)| (name, slip.of(value)));
         let mut process = Process::start(&["listen", "--workspace", "acme"], &borrowed(&variables));
         let name = match slip {
+            Slip::Quotes => "RECADERO_",
             Slip::NoScheme => "RECADERO_API_URL",
             Slip::NoValue => "RECADERO_API_TOKEN",
             _ => {
@@ -199,7 +206,7 @@ async fn the_variables_of_commands_work_or_are_refused_by_name() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn the_storage_and_the_collector_get_cleaned_values_without_ca_certificates() {
+async fn the_storage_and_the_collector_get_trimmed_values_without_ca_certificates() {
     let (storage, collector) = (Receiver::start(|_| Response::status(403)).await, Receiver::ok().await);
     let variables = [
         ("RECADERO_ARCHIVE_URL", "s3://history"),
@@ -212,7 +219,7 @@ async fn the_storage_and_the_collector_get_cleaned_values_without_ca_certificate
         ("OTEL_BSP_SCHEDULE_DELAY", "100"),
         ("OTEL_BSP_MAX_QUEUE_SIZE", "18446744073709551615"),
     ]
-    .map(|(name, value)| (name, format!(" \"{value}\"\r\n")));
+    .map(|(name, value)| (name, format!(" {value}\r\n")));
     let service = Service::start(&[&borrowed(&variables)[..], &NO_ROOTS].concat()).await;
     service.publisher.event("message.sent", "acme", "e1", b"{}").await;
     let request = &storage.wait_for(1, TIMEOUT).await[0];
@@ -220,26 +227,4 @@ async fn the_storage_and_the_collector_get_cleaned_values_without_ca_certificate
     assert!(signature.contains("Credential=id/") && signature.contains("/eu-west-1/s3/"), "{signature}");
     let export = &collector.wait_for(1, TIMEOUT).await[0];
     assert_eq!([export.header("x-first"), export.header("x-last")], [Some("1"), Some("2")]);
-}
-
-/// This test runs itself as that program.
-#[test]
-fn a_program_that_calls_the_library_is_not_started_again() {
-    if std::env::var_os("CALLS_THE_LIBRARY").is_some() {
-        println!("its own work");
-        let _ = recadero::command::main();
-        return;
-    }
-    let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args(["a_program_that_calls_the_library_is_not_started_again", "--nocapture"]);
-    let output = command.envs([("CALLS_THE_LIBRARY", "1"), ("AWS_PAGER", "")]).output().unwrap();
-    assert_eq!(String::from_utf8_lossy(&output.stdout).matches("its own work").count(), 1, "{output:?}");
-}
-
-#[cfg_attr(not(all(target_arch = "x86_64", target_env = "gnu")), ignore = "needs the loader of glibc for x86-64")]
-#[test]
-fn a_variable_that_cannot_be_cleaned_does_not_stop_the_command() {
-    let mut command = Command::new("/lib64/ld-linux-x86-64.so.2");
-    let output = command.arg(&*PROGRAM).arg("--version").env_clear().env("AWS_PAGER", "").output().unwrap();
-    assert!(output.stdout.starts_with(b"recadero ") && output.stderr.starts_with(b"warning: AWS_PAGER"), "{output:?}");
 }

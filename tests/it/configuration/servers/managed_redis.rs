@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use recadero::clock::Clock;
-use recadero::observe::finding::Severity;
-use recadero::store::redis::{Access, Durability, Encryption, Options, inspect};
+use recadero_core::observe::finding::Severity;
+use recadero_core::process::clock::Clock;
 use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::Policy;
+use recadero_redis::{Access, Durability, Encryption, Options, inspect};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};

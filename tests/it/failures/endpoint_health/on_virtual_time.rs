@@ -1,5 +1,6 @@
 //! Outages, rates and gentle starts with exact times.
 
+use recadero_core::store::short_forms::ShortForms;
 mod rate_limits;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -8,13 +9,13 @@ use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use recadero::store::records::{Config, PutResult};
-use recadero::store::seek::Seek;
-use recadero::store::{AdminStore, QueryStore};
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::records::{Config, PutResult};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{AdminStore, QueryStore};
 
 use crate::faults::sized;
 use crate::in_process_service::{InProcessService, ReceivedRequest, Reply, advance, event_ids};
@@ -287,10 +288,10 @@ async fn an_endpoint_that_is_enabled_with_a_large_backlog_stays_enabled_if_it_fa
     for status in [500, 503] {
         let service = InProcessService::new(Policy::default(), overloaded_above(50, status));
         let target = service.create_target("a", 64).await;
-        assert!(service.store.disable(&target.workspace, &target.endpoint).await.unwrap());
+        assert!(service.store.disable(&target.workspace, &target.endpoint).await.unwrap().is_some());
         service.publish_events(&target, events).await;
         advance(MINUTE).await;
-        assert_eq!(service.store.enable(&target.workspace, &target.endpoint, false).await.unwrap(), Some(0));
+        assert_eq!(service.store.enable_fully(&target.workspace, &target.endpoint, false).await.unwrap(), Some(0));
         advance(duration).await;
         let (failures, dropped, waiting) = service.consequences(&target).await;
         let per_second = (events - waiting) / duration.as_secs();
@@ -313,7 +314,7 @@ async fn catch_up(works: impl FnMut(Duration) -> bool + Send + 'static) -> (usiz
     service.store.disable(&target.workspace, &target.endpoint).await.unwrap();
     service.publish_events(&target, EVENTS).await;
     advance(SECOND).await;
-    service.store.enable(&target.workspace, &target.endpoint, false).await.unwrap();
+    service.store.enable_fully(&target.workspace, &target.endpoint, false).await.unwrap();
     while service.consequences(&target).await.2 > 0 {
         assert!(service.now() < 120 * MINUTE, "the endpoint does not catch up");
         advance(SECOND).await;

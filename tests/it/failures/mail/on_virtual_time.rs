@@ -1,19 +1,22 @@
 //! The causes that an e-mail lists, and how long it is retried, on virtual time.
 
+use recadero_core::ids::Partition;
+use recadero_core::store::short_forms::ShortForms;
+use recadero_notify::share::Share;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::notify::mail::{EmailBody, EmailWriter};
-use recadero::notify::{self, NotificationChannel, NotificationChannels, SendFailure, SendResult};
-use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
-use recadero::store::memory::MemoryStore;
-use recadero::store::records::Workspace;
-use recadero::store::{AdminStore, QueryStore};
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::records::Workspace;
+use recadero_core::store::{AdminStore, QueryStore};
+use recadero_memory::store::MemoryStore;
+use recadero_notify::mail::{EmailBody, EmailWriter};
+use recadero_notify::{NotificationChannel, NotificationChannels, SendFailure, SendResult};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -130,7 +133,7 @@ async fn a_channel_that_is_hours_behind_gets_a_short_e_mail_with_the_remedy_that
             public_url: Some("https://hooks.example".parse().unwrap()),
             platform: "Chatly".to_owned(),
         };
-        let email = writer.write_body(&notice).await.unwrap();
+        let email = writer.write(&notice).await.unwrap().expect("recipients").1;
         println!("{}\n{}", email.subject, email.text);
         assert!(expected.iter().all(|words| email.html.contains(words)), "{}", email.html);
         let link = email.link.unwrap();
@@ -177,7 +180,7 @@ async fn an_e_mail_that_cannot_be_sent_is_retried_for_a_day() {
     let channels = NotificationChannels { amqp: None, mail: Some(unavailable.clone()), urls: Vec::new() };
     let telemetry = Telemetry::new([outcomes.clone() as Arc<dyn Sink>]);
     let stop = CancellationToken::new();
-    tokio::spawn(notify::run(PARTITIONS, Arc::new(store), channels, telemetry, stop.clone()));
+    tokio::spawn(recadero_notify::run(PARTITIONS, &Everything, Arc::new(store), channels, telemetry, stop.clone()));
     let started = Instant::now();
     advance(2 * DAY).await;
     stop.cancel();
@@ -191,4 +194,15 @@ async fn an_e_mail_that_cannot_be_sent_is_retried_for_a_day() {
     let (last, before) = outcomes.split_last().unwrap();
     assert_eq!(last, "given_up disabled-ep_a-1");
     assert!(before.len() == tries.len() - 1 && before.iter().all(|outcome| outcome == "failed disabled-ep_a-1"));
+}
+
+/// The share of a notifier that relies on no other.
+struct Everything;
+
+impl Share for Everything {
+    fn polls(&self, _: Partition) -> bool {
+        true
+    }
+
+    fn call_for_help(&self) {}
 }

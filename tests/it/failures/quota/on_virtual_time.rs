@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::store::QueryStore;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::QueryStore;
 
 use crate::in_process_service::{InProcessService, Reply, advance};
 

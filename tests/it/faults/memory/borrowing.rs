@@ -12,7 +12,7 @@ use crate::faults::installation::{Installation, backlog, metric};
 use crate::faults::proxy::Proxy;
 use crate::faults::{TIMEOUT, sized};
 use crate::operations::formats::store_options;
-use crate::rig::recadero::{Process, run};
+use crate::rig::recadero::Process;
 use crate::rig::receiver::Receiver;
 use crate::rig::until;
 
@@ -93,30 +93,21 @@ async fn a_borrowed_backlog_outlasts_a_missing_reading_a_failover_and_the_option
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn borrowing_waits_for_a_memory_limit_and_format_7_and_doctor_says_so() {
+async fn borrowing_waits_for_a_memory_limit_and_doctor_says_so() {
     let servers = Servers::start(0).await;
     let doctor_says = async |words: &str| {
         let mut options = store_options(&servers.redis);
         options.policy.backlog_borrow = true;
-        let findings = recadero::store::redis::inspect(options, &recadero::clock::Clock::system()).await;
+        let findings = recadero_redis::inspect(options, &recadero_core::process::clock::Clock::system()).await;
         assert!(findings.iter().any(|it| it.text.contains("borrow") && it.text.contains(words)), "{findings:?}");
     };
     doctor_says("known memory limit").await;
     servers.redis.cli(&["CONFIG", "SET", "maxmemory", "64mb"]).await;
-    servers.redis.cli(&["HSET", "recadero:meta", "schema", "6", "partitions", "4"]).await;
-    doctor_says("recadero migrate").await;
-    let installation = borrowing(&servers, "10");
-    let (process, receiver) = (installation.serve().await, Receiver::ok().await);
-    assert!(process.log().contains("RECADERO_BACKLOG_BORROW has no effect"));
-    create_disabled(&process, 0, &receiver).await;
-    assert_eq!(backlog_after(&servers, &process, 0..20).await, 10);
-
-    let (status, output) = run(&["migrate"], &installation.variables()).await;
-    assert_eq!(status, 0, "{output}");
-    until("the format is raised", TIMEOUT, async || metric(&process, "store_schema_version", "").await > 6.0).await;
-    assert_eq!(backlog_after(&servers, &process, 20..40).await, 30);
     doctor_says("50 times").await;
-    report(&[("events", 40.into()), ("dropped in format 6", 10.into())]);
+    let (process, receiver) = (borrowing(&servers, "10").serve().await, Receiver::ok().await);
+    create_disabled(&process, 0, &receiver).await;
+    assert_eq!(backlog_after(&servers, &process, 0..20).await, 20);
+    report(&[("events", 20.into())]);
 }
 
 /// `w0` gets several times the memory. `w1` has borrowed a little, and `w2` nothing. The deliverer lacks the option, and

@@ -4,10 +4,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use recadero::store::append::Append;
-use recadero::store::redis::RedisStore;
 use recadero_core::ids::ContactHash;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::security::renewal::Renewal;
+use recadero_core::store::append::Append;
+use recadero_redis::RedisStore;
 use serde_json::{Value, json};
 
 use super::behind::{Servers, create, evicted, received, until_routed};
@@ -316,7 +317,7 @@ async fn append_directly(redis: &Redis, events: usize) {
     options.policy.limits.backlog_events = 1_000_000;
     options.policy.limits.backlog_bytes = 1 << 30;
     let policy = options.policy.clone();
-    let store = RedisStore::open(options, Telemetry::default()).await.unwrap();
+    let store = RedisStore::open(options, Renewal::default(), Telemetry::default()).await.unwrap();
     let fixture = StoreFixture::with_store(Arc::new(store), policy).await;
     let mut event = fixture.event("w0", "0", contact(1)).await;
     event.body = json!({"filler": incompressible(200)}).to_string().into();

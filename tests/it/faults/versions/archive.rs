@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use recadero_core::store::format::FORMAT_EVENT_LOG;
 use serde_json::{Value, json};
 
 use super::binary;
@@ -114,11 +113,6 @@ async fn two_releases_share_an_archive_until_the_migration() {
         Process::serve_with_program(program, &installation.variables()).await
     };
     let mut apis = vec![serve(&old, "api,router").await];
-    let format = super::stored_format(&redis).await;
-    if format < FORMAT_EVENT_LOG {
-        println!("skipped: the release of format {format} has no event log");
-        return;
-    }
     apis.push(serve(&new, "api").await);
     let receiver = Receiver::ok().await;
     create_endpoints(&apis[0], &receiver, &[1; WORKSPACES]).await;

@@ -2,11 +2,12 @@
 
 use std::process::Command;
 
-use recadero::store::redis::{Encryption, Options as StoreOptions, RedisStore};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::MaintenanceStore;
+use recadero_redis::{Encryption, Options as StoreOptions, RedisStore};
 use serde_json::json;
 
 use super::binary;
@@ -81,7 +82,7 @@ async fn the_previous_release_delivers_a_half_moved_backlog_in_order() {
         encryption: Encryption::default(),
         ..redis_options(&backlog.redis, Policy::default())
     };
-    let store = RedisStore::open(options, Telemetry::default()).await.unwrap();
+    let store = RedisStore::open(options, Renewal::default(), Telemetry::default()).await.unwrap();
     let (workspace, endpoint) = (WorkspaceId::trusted("w0"), EndpointId::trusted(backlog.endpoint.as_str()));
     assert_eq!(store.move_backlog(&workspace, &endpoint, EVENTS / 2).await.unwrap().moved, EVENTS as u64 / 2);
     drop(store);

@@ -3,10 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use recadero_core::store::format::FORMAT_ARCHIVE;
 use serde_json::{Value, json};
 
-use super::{binary, stored_format};
+use super::binary;
 use crate::faults::TIMEOUT;
 use crate::faults::installation::{Installation, backlog, create_endpoints, until_idle};
 use crate::faults::memory::publish;
@@ -41,11 +40,6 @@ async fn replay_across_an_upgrade(has_archive: bool) {
     }
     let receiver = Receiver::start(|_| Response::ok().after(Duration::from_millis(2))).await;
     let mut process = Process::serve_with_program(&old, &installation.variables()).await;
-    let format = stored_format(&redis).await;
-    if format < FORMAT_ARCHIVE {
-        println!("skipped: the release of format {format} has no archive, and sends no original sequence numbers");
-        return;
-    }
     create_endpoints(&process, &receiver, &[1]).await;
     let endpoints = call(&process, "GET", "endpoints", None).await;
     let endpoint = format!("endpoints/{}", endpoints["data"][0]["id"].as_str().unwrap());

@@ -7,16 +7,18 @@ use std::time::Duration;
 use async_trait::async_trait;
 use object_store::ObjectStoreExt;
 use object_store::memory::InMemory;
-use recadero::archive::{Archive, Parts};
-use recadero::clock::Clock;
-use recadero::store::append::{Append, Part};
-use recadero::store::archive::Archive as _;
-use recadero::store::event_log::EventQuery;
-use recadero::store::journal::Erased;
-use recadero::store::memory::MemoryStore;
-use recadero::store::replays::{Replay, ReplayFilter};
+use recadero_archive::{Archive, Parts};
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::ContactHash;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::ArchivePolicy;
+use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::{Append, Part};
+use recadero_core::store::archive::Archive as _;
+use recadero_core::store::event_log::EventQuery;
+use recadero_core::store::journal::Erased;
+use recadero_core::store::replays::{Replay, ReplayFilter};
+use recadero_memory::store::MemoryStore;
 use tokio_util::sync::CancellationToken;
 
 use super::on_virtual_time::{SoleOwner, with_archive};
@@ -65,6 +67,8 @@ impl Counted {
     /// The archive of a new process, which has cached nothing.
     fn archive(&self) -> Archive {
         Archive::new(Parts {
+            event_types: EventTypes::new([]),
+            plans: Policy::default().plans,
             storage: storage::gated(self.objects.clone(), self.requests.clone()),
             store: self.fixture.store.clone(),
             partitions: 1,
@@ -183,7 +187,7 @@ async fn a_burst_is_counted_by_its_events_and_not_by_its_pace() {
     assert_eq!(it.deliver().await, 24_000);
     it.archive().flush().await.unwrap();
     it.fixture.advance(60 * MINUTE);
-    let count = it.archive().count(&ws("w"), &ep("ep_a"), &ReplayFilter::default()).await.unwrap();
+    let count = it.archive().count_replay(&ws("w"), &ep("ep_a"), &ReplayFilter::default()).await.unwrap().events;
     assert!(count.abs_diff(24_000) < 500, "{count}");
 }
 

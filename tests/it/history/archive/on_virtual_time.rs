@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use object_store::memory::InMemory;
-use recadero::archive::{Archive, Owner, Parts};
-use recadero::clock::Clock;
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::Store;
-use recadero::store::journal::{Erased, JournalStore};
-use recadero::store::memory::MemoryStore;
-use recadero::store::{AppendStore, ErasureStore, QueryStore};
+use recadero_archive::{Archive, Owner, Parts};
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{LaneId, Partition};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{ArchivePolicy, Policy};
+use recadero_core::store::journal::{Erased, JournalStore};
+use recadero_core::store::{AppendStore, ErasureStore, QueryStore, Store};
+use recadero_memory::store::MemoryStore;
 use tokio_util::sync::CancellationToken;
 
 use crate::in_process_service::{InProcessService, PARTITIONS, Reply, advance};
@@ -44,9 +44,11 @@ impl Owner for SoleOwner {
     fn notify_ready(&self, _: Vec<LaneId>) {}
 }
 
-fn archive(storage: recadero::archive::Storage, store: Arc<dyn Store>, clock: Clock) -> Archive {
+fn archive(storage: recadero_archive::Storage, store: Arc<dyn Store>, clock: Clock) -> Archive {
     let (policy, limits, telemetry) = (ArchivePolicy::default(), Policy::default().limits, Telemetry::default());
     Archive::new(Parts {
+        event_types: EventTypes::new([]),
+        plans: Policy::default().plans,
         storage,
         store,
         partitions: PARTITIONS,
@@ -93,7 +95,7 @@ async fn records_are_evicted_before_any_event_when_the_storage_hangs_and_memory_
     let (busy, idle) = (service.create_workspace("busy").await, service.create_workspace("idle").await);
     service.create_endpoint(&busy, "a", 1).await;
     let disabled = service.create_endpoint(&idle, "b", 1).await;
-    recadero::store::AdminStore::disable(&service.store, &idle, &disabled).await.unwrap();
+    recadero_core::store::AdminStore::disable(&service.store, &idle, &disabled).await.unwrap();
     for number in 0..500 {
         service.publish(&idle, &format!("e{number}"), 1).await;
     }
@@ -128,7 +130,7 @@ async fn a_full_store_writes_no_early_file_while_loans_can_pay() {
             }
         }
         let objects = Arc::new(InMemory::new());
-        let archive = archive(recadero::archive::Storage::of(objects.clone()), store, clock);
+        let archive = archive(recadero_archive::Storage::of(objects.clone()), store, clock);
         tokio::spawn(async move { archive.run(Some(&SoleOwner), &CancellationToken::new()).await });
         for files in [early_files, 1] {
             fixture.advance(MINUTE / 2);
@@ -147,7 +149,7 @@ async fn erased_data_leaves_the_files_within_a_week_and_files_are_deleted_after_
     fixture.create_endpoint("ep_a", 1).await;
     fixture.publish(&["personal"]).await;
     let objects = Arc::new(InMemory::new());
-    let archive = archive(recadero::archive::Storage::of(objects.clone()), store.clone(), clock);
+    let archive = archive(recadero_archive::Storage::of(objects.clone()), store.clone(), clock);
     tokio::spawn(async move { archive.run(Some(&SoleOwner), &CancellationToken::new()).await });
     // The clocks jump, and housekeeping gets one round.
     let text_after = async |span: Duration| {

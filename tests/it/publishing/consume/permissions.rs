@@ -6,8 +6,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use recadero::consume::Broker as _;
-use recadero::consume::amqp::topology::Topology;
+use recadero_amqp::topology::Topology;
+use recadero_core::messaging::broker::Broker as _;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};

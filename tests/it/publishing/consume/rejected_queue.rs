@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use recadero::consume::amqp::{AmqpPublisher, AmqpRejectedMessages};
-use recadero::rejects::RejectedMessages;
+use recadero_amqp::{AmqpPublisher, AmqpRejectedMessages};
+use recadero_core::messaging::rejects::RejectedMessages;
 use serde_json::{Value, json};
 
 use super::any_properties::start;
@@ -66,7 +66,8 @@ async fn two_readers_of_a_process_that_begin_at_once_both_get_the_head_of_the_qu
     let messages = (0..1_050).map(|id| (crate::rig::publish::event("acme", &id.to_string()), "{}".to_owned()));
     service.publisher.all("recadero.rejected", "message.sent", messages.collect()).await;
     let url = service.rabbit.url().parse().unwrap();
-    let readers = [(); 2].map(|()| AmqpRejectedMessages::new(&url, Arc::new(AmqpPublisher::new(&url))));
+    let readers =
+        [(); 2].map(|()| AmqpRejectedMessages::new(&url, Arc::new(AmqpPublisher::new(&url)), Default::default()));
     for _ in 0..3 {
         for listed in futures_util::future::join_all(readers.iter().map(|reader| reader.list(0, 1))).await {
             assert_eq!(listed.unwrap()[0].properties.message_id.as_deref(), Some("0"));

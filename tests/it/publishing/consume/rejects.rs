@@ -4,8 +4,8 @@ use futures_util::StreamExt;
 use lapin::BasicProperties;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions};
 use lapin::types::{AMQPValue, FieldTable};
-use recadero::consume::amqp::topology::Topology;
-use recadero::publisher::DEFAULT_EXCHANGE;
+use recadero_amqp::topology::Topology;
+use recadero_core::messaging::publisher::DEFAULT_EXCHANGE;
 
 use super::router_fixture::{FaultyStore, RunningRouter};
 use crate::rig::publish::{EXCHANGE, Publisher, event, headers};
@@ -20,7 +20,7 @@ async fn every_invalid_message_is_rejected_with_its_properties_and_body_unchange
     store.create_endpoint("acme").await;
     *store.refused.lock().unwrap() = Some("refused".to_owned());
     let topology = Topology { exchange: DEFAULT_EXCHANGE.to_owned(), queues: 1 };
-    recadero::consume::amqp::prepare(&rabbit.url().parse().unwrap(), &topology, true).await.unwrap();
+    recadero_amqp::prepare(&rabbit.url().parse().unwrap(), &topology, true).await.unwrap();
     let publisher = Publisher::connect(rabbit.url()).await;
 
     let event_type = "message.sent";

@@ -1,27 +1,35 @@
 //! A router between a real RabbitMQ and a memory store that can be made to fail.
 
+use recadero_core::events::sources::Sources;
+use recadero_core::routing::route::Routing;
+use recadero_core::settings::policy::IdConflicts;
+use recadero_core::store::condition_counts::EndpointCounts;
+use recadero_core::store::short_forms::ShortForms;
+use recadero_intake::intake_health::IntakeHealth;
+use recadero_intake::router::Components;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use recadero::clock::Clock;
-use recadero::consume::amqp::topology::Topology;
-use recadero::consume::amqp::{AmqpBroker, AmqpPublisher, AmqpUrl};
-use recadero::consume::router::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
-use recadero::consume::{Broker, ReadyNotifier};
-use recadero::observe::telemetry::Telemetry;
-use recadero::publisher::DEFAULT_EXCHANGE;
-use recadero::store::append::{Append, Appended, Appender, MemoryUsage, PermitReservation, ReservedPermits};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
-use recadero::store::memory::MemoryStore;
-use recadero::store::records::PutResult;
-use recadero::store::{AdminStore, AppendStore, LeaseStore, QueryStore, Result, StoreError};
+use recadero_amqp::topology::Topology;
+use recadero_amqp::{AmqpBroker, AmqpPublisher, AmqpUrl};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::messaging::broker::Broker;
+use recadero_core::messaging::publisher::DEFAULT_EXCHANGE;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::append::DiskSync;
+use recadero_core::store::append::{
+    Append, AppendOptions, Appended, Appender, DiskSync, MemoryUsage, PermitReservation, ReadyNotifier, ReservedPermits,
+};
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
+use recadero_core::store::records::PutResult;
+use recadero_core::store::{AdminStore, AppendStore, LeaseStore, QueryStore, Result, StoreError};
+use recadero_intake::router::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
+use recadero_memory::store::MemoryStore;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -74,7 +82,7 @@ impl FaultyStore {
         let id = WorkspaceId::trusted(workspace);
         let lane = LaneId { workspace: id, endpoint: endpoint(workspace), generation: 1, index: 0 };
         let request = ClaimRequest::new(lane, Token(1), None);
-        let claims = self.memory.claim(&[request]).await.unwrap();
+        let claims = self.memory.claim_uncached(&[request]).await.unwrap();
         let Some(Claim::Leased(mut lease)) = claims.into_iter().next() else { return Vec::new() };
         let mut events = Vec::new();
         loop {
@@ -129,9 +137,20 @@ impl RunningRouter {
             plans: Policy::default().plans,
             store_wait_max: STORE_WAIT_MAX,
             seed: queue as u64,
+            process: "a process".to_owned(),
+            id_conflicts: IdConflicts::Reject,
+            keeps_unrouted: false,
         };
-        let router =
-            Router::new(broker, Arc::new(store.clone()), Arc::new(NoDeliverers), Telemetry::default(), options);
+        let components = Components {
+            broker,
+            store: Arc::new(store.clone()),
+            ephemeral_store: Arc::new(store.memory.clone()),
+            ready_notifier: Arc::new(NoDeliverers),
+            intake_health: Arc::new(IntakeHealth::new(queue + 1, Telemetry::default())),
+            clock: Clock::system(),
+            telemetry: Telemetry::default(),
+        };
+        let router = Router::new(options, components);
         let stop = CancellationToken::new();
         let task = tokio::spawn(router.run(stop.clone()));
         Self { stop, task }
@@ -153,7 +172,7 @@ impl RunningRouter {
 /// Creates a broker that opens its own connections.
 pub fn broker(url: &str, topology: Topology) -> AmqpBroker {
     let url: AmqpUrl = url.parse().unwrap();
-    AmqpBroker::new(&url, topology, true, Arc::new(AmqpPublisher::new(&url)))
+    AmqpBroker::new(&url, topology, Sources::default(), true, Arc::new(AmqpPublisher::new(&url)))
 }
 
 struct NoDeliverers;
@@ -174,7 +193,7 @@ struct FaultyAppender(Box<dyn Appender>, FaultyStore);
 
 #[async_trait]
 impl Appender for FaultyAppender {
-    async fn append(&self, items: &[Append], permits: ReservedPermits) -> Result<Appended> {
+    async fn append(&self, items: &[Append], permits: ReservedPermits, options: &AppendOptions) -> Result<Appended> {
         if self.1.full.load(Ordering::SeqCst) {
             return Err(StoreError::Full("injected by the test".to_owned()));
         }
@@ -182,9 +201,17 @@ impl Appender for FaultyAppender {
         if refused.is_some_and(|refused| items.iter().any(|item| item.id.as_str() == refused)) {
             return Err(StoreError::Refused("WRONGTYPE injected by the test".to_owned()));
         }
-        let appended = self.0.append(items, permits).await?;
+        let appended = self.0.append(items, permits, options).await?;
         self.1.appended.fetch_add(appended.outcomes.len(), Ordering::SeqCst);
         Ok(appended)
+    }
+
+    async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
+        self.0.routings(workspaces).await
+    }
+
+    async fn try_write(&self) -> Result<()> {
+        self.persist().await.map(drop)
     }
 
     async fn persist(&self) -> Result<Option<DiskSync>> {
@@ -199,6 +226,14 @@ impl Appender for FaultyAppender {
 impl AppendStore for FaultyStore {
     async fn open_appender(&self) -> Result<Box<dyn Appender>> {
         Ok(Box::new(FaultyAppender(self.memory.open_appender().await?, self.clone())))
+    }
+
+    fn append_format(&self) -> u64 {
+        self.memory.append_format()
+    }
+
+    async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()> {
+        self.memory.count_conditions(counts).await
     }
 
     fn call_group(&self, partition: Partition) -> u16 {

@@ -6,9 +6,9 @@ use std::time::Duration;
 use lapin::Confirmation;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
-use recadero::consume::amqp::topology::Topology;
-use recadero::publisher::DEFAULT_EXCHANGE;
+use recadero_amqp::topology::Topology;
 use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::messaging::publisher::DEFAULT_EXCHANGE;
 
 use super::router_fixture::{FaultyStore, RunningRouter, broker};
 use crate::rig::publish::{self, EXCHANGE, Publisher};
@@ -22,7 +22,7 @@ fn one_queue() -> Topology {
 }
 
 async fn declare(url: &str) {
-    recadero::consume::amqp::prepare(&url.parse().unwrap(), &one_queue(), true).await.unwrap();
+    recadero_amqp::prepare(&url.parse().unwrap(), &one_queue(), true).await.unwrap();
 }
 
 /// Publishes events with these numbers as ids, and the bodies `{"n":…}`.
@@ -196,7 +196,7 @@ async fn with_several_queues_the_order_of_each_workspace_is_kept() {
     let store = FaultyStore::new();
     let topology = Topology { exchange: DEFAULT_EXCHANGE.to_owned(), queues: 4 };
     let broker = std::sync::Arc::new(broker(rabbit.url(), topology.clone()));
-    recadero::consume::amqp::prepare(&rabbit.url().parse().unwrap(), &topology, true).await.unwrap();
+    recadero_amqp::prepare(&rabbit.url().parse().unwrap(), &topology, true).await.unwrap();
     let workspaces: Vec<_> = (0..20).map(|n| format!("workspace-{n}")).collect();
     for workspace in &workspaces {
         store.create_endpoint(workspace).await;

@@ -4,10 +4,10 @@ use clap::Parser;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::{AMQPValue, FieldTable};
 use recadero::cli::{publish, topology};
-use recadero::consume::amqp::topology::Topology;
-use recadero::consume::amqp::{AmqpPublisher, AmqpUrl, prepare};
-use recadero::publisher::{BrokerError, DEFAULT_EXCHANGE, OutgoingMessage, Publisher};
+use recadero_amqp::topology::Topology;
+use recadero_amqp::{AmqpPublisher, AmqpUrl, prepare};
 use recadero_core::ids::{EventType, WorkspaceId};
+use recadero_core::messaging::publisher::{BrokerError, DEFAULT_EXCHANGE, OutgoingMessage, Publisher};
 
 use super::router_fixture::{FaultyStore, RunningRouter};
 use crate::rig::rabbit::Rabbit;

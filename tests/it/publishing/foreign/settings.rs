@@ -3,12 +3,9 @@
 use serde_json::{Value, json};
 
 use super::{file, path};
-use crate::faults::installation::Installation;
 use crate::rig::ca::Ca;
-use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{ADMIN_TOKEN, PARTITIONS, run};
+use crate::rig::recadero::{ADMIN_TOKEN, run};
 use crate::rig::receiver::Receiver;
-use crate::rig::redis::{Options, Redis};
 use crate::service::{Service, TIMEOUT};
 
 const ENDPOINTS: &str = "/v1/workspaces/acme/endpoints";
@@ -93,18 +90,6 @@ async fn an_event_must_match_every_condition_that_covers_its_type() {
         let attempts = service.call_endpoint(&endpoint, "GET", &format!("/attempts?{filter}"), Value::Null).await;
         assert_eq!(attempts["data"].as_array().unwrap().len(), count);
     }
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn a_condition_on_a_wildcard_waits_for_format_5() {
-    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    redis.cli(&["HSET", "recadero:meta", "schema", "4", "partitions", &PARTITIONS]).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
-    process.api("PUT", "/v1/workspaces/acme", Some(&json!({"plan": "advanced"}))).await;
-    let body = json!({"url": "http://127.0.0.1:9/", "events": ["*"], "conditions": {"*": {"a": [1]}}});
-    let (status, problem) = process.api("POST", ENDPOINTS, Some(&body)).await;
-    assert!(status == 409 && problem["detail"].as_str().unwrap().contains("recadero migrate"), "{problem}");
 }
 
 #[tokio::test]

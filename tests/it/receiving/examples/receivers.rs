@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
-use recadero::webhook::sign::Secret;
+use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -132,7 +132,7 @@ impl RunningReceiver {
         let mut server = Guarded::start(&name, command, &directory.path().join("log"));
         let address = ("127.0.0.1", port.number());
         server.ready(STARTUP_TIMEOUT, async |_| tokio::net::TcpStream::connect(address).await.is_ok()).await;
-        recadero::deliver::send::install_crypto();
+        recadero_sender::install_crypto();
         Self { server, port, _directory: directory, http: reqwest::Client::builder().no_proxy().build().unwrap() }
     }
 

@@ -61,7 +61,10 @@ async fn the_snippets_of_the_guides_publish_an_event_and_verify_it() {
         "secret, body, headers = {given}\n{symmetric}{challenged}\n{challenge}print(*response_headers.values())"
     ))
     .await;
-    assert_eq!(Some(answer), recadero::webhook::sign::Secret::parse(&endpoint.secret).unwrap().challenge_response("a"));
+    assert_eq!(
+        Some(answer),
+        recadero_core::webhook::sign::Secret::parse(&endpoint.secret).unwrap().challenge_response("a")
+    );
     let mut in_node = Command::new("node");
     let code =
         format!("const [secret, body, headers] = {given};\n{}console.log(event.event_id)", blocks(RECEIVING, "js")[0]);
@@ -84,7 +87,7 @@ fn the_request_in_the_guide_has_the_signatures_of_its_secret() {
     let (head, body) = blocks(RECEIVING, "http")[0].trim_end().split_once("\n\n").unwrap();
     let header = |name: &str| head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap();
     let secret = RECEIVING.split_once("the request above with the secret `").unwrap().1.split('`').next().unwrap();
-    let secret = recadero::webhook::sign::Secret::parse(secret).unwrap();
+    let secret = recadero_core::webhook::sign::Secret::parse(secret).unwrap();
     let standard = secret.sign_standard(header("webhook-id"), header("webhook-timestamp"), body.as_bytes()).unwrap();
     assert_eq!(format!("v1,{}", standard.as_str()), header("webhook-signature"));
     assert_eq!(secret.sign_body(body.as_bytes()).as_str(), header("X-Webhook-Signature"));

@@ -1,12 +1,13 @@
 //! Administration: workspaces, plans, endpoints and tokens. Also the heartbeats and notifications of deliverers.
 
-use recadero::store::append::AppendOutcome;
-use recadero::store::lease::{Claim, NextStep, Pool};
-use recadero::store::records::{Config, Disabled, PutResult, Retention, Workspace};
-use recadero::store::seek::Seek;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::reporting::notice::{DisableReason, DropReason};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::AppendOutcome;
+use recadero_core::store::lease::{Claim, NextStep, Pool};
+use recadero_core::store::records::{Config, Disabled, PutResult, Retention, Workspace};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::fixtures::{endpoint_config, workspace_on};
 use crate::store::backends::Open;
@@ -72,7 +73,7 @@ async fn workspaces_are_listed_in_byte_order_with_paging_and_search(open: &Open)
     fixture.append(&[unknown]).await;
     let page = async |seek: Seek<&str>, query: Option<&str>, limit| {
         let seek = seek.try_map(|name| Some(ws(name))).expect("a position");
-        let names = fixture.store.workspaces(seek.as_ref(), query, limit).await.expect("workspaces");
+        let names = fixture.store.workspaces(seek.as_ref(), query, limit).await.expect("workspaces").found;
         names.into_iter().map(|name| name.to_string()).collect::<Vec<_>>()
     };
     assert_eq!(page(Seek::First, None, 100).await, ["10", "9", "B", "a-1", "a_2", "b", "only-endpoints", "w"]);
@@ -255,8 +256,8 @@ async fn repeated_enabling_and_disabling_has_no_effect(open: &Open) {
     fixture.advance(SECOND);
     fixture.disable("ep_a").await;
     assert_eq!(fixture.endpoint("ep_a").await, before);
-    assert_eq!(fixture.store.enable(&ws("w"), &ep("none"), true).await.expect("enable"), None);
-    assert!(!fixture.store.disable(&ws("w"), &ep("none")).await.expect("disable"));
+    assert_eq!(fixture.store.enable_fully(&ws("w"), &ep("none"), true).await.expect("enable"), None);
+    assert!(fixture.store.disable(&ws("w"), &ep("none")).await.expect("disable").is_none());
 }
 
 async fn enabling_with_discard_drops_the_backlog(open: &Open) {
@@ -264,7 +265,7 @@ async fn enabling_with_discard_drops_the_backlog(open: &Open) {
     fixture.publish(&["1", "2", "3"]).await;
     fixture.fail(&fixture.lease(&lane("ep_a")).await).await;
     fixture.disable("ep_a").await;
-    let dropped = fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable");
+    let dropped = fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable");
     assert_eq!(dropped, Some(3), "the event that waits for a retry is included");
     let dropped = fixture.dropped("ep_a").await;
     assert!(dropped.iter().all(|it| it.reason == DropReason::Discarded));
@@ -279,21 +280,21 @@ async fn discard_does_not_drop_an_event_whose_attempt_is_in_progress(open: &Open
     fixture.publish(&["1", "2"]).await;
     let lease = fixture.lease(&lane("ep_a")).await;
     fixture.disable("ep_a").await;
-    assert_eq!(fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable"), Some(1));
+    assert_eq!(fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable"), Some(1));
     assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Idle));
 
     fixture.publish(&["3"]).await;
     let lease = fixture.lease(&lane("ep_a")).await;
     fixture.advance(LEASE);
     fixture.disable("ep_a").await;
-    assert_eq!(fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable"), Some(1));
+    assert_eq!(fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable"), Some(1));
     assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Lost));
 }
 
 async fn enabling_an_enabled_endpoint_discards_nothing(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     fixture.publish(&["1"]).await;
-    assert_eq!(fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable"), Some(0));
+    assert_eq!(fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable"), Some(0));
     assert_eq!(fixture.deliver_all().await, ["1"]);
 }
 
@@ -321,7 +322,7 @@ async fn deleting_a_workspace_deletes_its_endpoints(open: &Open) {
     assert_eq!(fixture.store.delete_workspace(&ws("w")).await.expect("delete_workspace"), None);
     assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Gone));
     assert_eq!(fixture.store.workspace(&ws("w")).await.expect("workspace"), None);
-    assert_eq!(fixture.store.workspaces(Seek::First, None, 10).await.expect("workspaces"), []);
+    assert_eq!(fixture.store.workspaces(Seek::First, None, 10).await.expect("workspaces").found, []);
     assert_eq!(fixture.store.endpoints(&ws("w")).await.expect("endpoints"), []);
     assert_eq!((fixture.due(Pool::Healthy).await, fixture.partition_stats().await.backlog_events), (vec![], 0));
 }
@@ -356,7 +357,7 @@ async fn the_tokens_of_a_workspace_can_be_revoked_and_are_revoked_when_it_is_del
     fixture.run_maintenance().await;
     assert_eq!(generation("never-set").await, unknown, "maintenance does not delete it");
     assert_eq!(fixture.store.workspace(&ws("never-set")).await.expect("workspace"), None);
-    let names = fixture.store.workspaces(Seek::First, None, 10).await.expect("workspaces");
+    let names = fixture.store.workspaces(Seek::First, None, 10).await.expect("workspaces").found;
     assert!(!names.contains(&ws("never-set")), "{names:?}");
 }
 

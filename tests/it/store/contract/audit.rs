@@ -1,11 +1,11 @@
 //! The audit log.
 
 use futures_util::future::join_all;
-use recadero::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_READS_MAX, AuditRow};
-use recadero::store::seek::Seek;
 use recadero_core::reporting::audit::{Actor, ActorKind, AuditAction, AuditEntry};
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_READS_MAX, AuditRow};
+use recadero_core::store::seek::Seek;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{MINUTE, SECOND, StoreFixture, ep, lane, ws};

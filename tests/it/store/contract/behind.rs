@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use recadero::store::lease::Commit;
-use recadero::store::records::{AttemptRow, Config};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::memory_pressure::report::Footprint;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::Commit;
+use recadero_core::store::records::{AttemptRow, Config};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, lane, lane_of, ws};

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use recadero::store::restore::restore;
 use recadero_core::memory_pressure::borrowing::Borrower;
 use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::store::restore::restore;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, partition_of, ws};

@@ -1,14 +1,15 @@
 //! The rules of the chat services: their rates, and what 429 and 404 mean.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 
-use recadero::store::lease::Claim;
-use recadero::store::records::{Config, PutResult, Workspace};
 use recadero_core::failures::recent_failures;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::Claim;
+use recadero_core::store::records::{Config, PutResult, Workspace};
 
 use super::failures::health::{fail_with, failure, fixture_with_lanes, nth};
 use crate::fixtures::workspace_on;

@@ -1,7 +1,7 @@
 //! The counts of events that conditions have let through or excluded.
 
-use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
-use recadero::store::records::Config;
+use recadero_core::store::condition_counts::{ConditionCounts, EndpointCounts};
+use recadero_core::store::records::Config;
 
 use crate::store::backends::{Open, START_MS};
 use crate::store::store_fixture::{HOUR, StoreFixture, ep, one_workspace_per_partition, ws};

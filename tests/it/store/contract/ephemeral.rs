@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero::store::ephemeral::EphemeralKey;
+use recadero_core::store::ephemeral::EphemeralKey;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{MINUTE, StoreFixture};

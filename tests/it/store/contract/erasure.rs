@@ -1,13 +1,14 @@
 //! Erasing the data of a contact, and the retention of a workspace.
 
-use recadero::store::erasure::ErasedData;
-use recadero::store::history::EventState;
-use recadero::store::lease::{Claim, Commit, Lease, NextStep, Pool};
-use recadero::store::records::{Attempt, AttemptRow, ResendFrom, Retention, Workspace};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::ContactHash;
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::erasure::ErasedData;
+use recadero_core::store::history::EventState;
+use recadero_core::store::lease::{Claim, Commit, Lease, NextStep, Pool};
+use recadero_core::store::records::{Attempt, AttemptRow, ResendFrom, Retention, Workspace};
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::fixtures::workspace_on;
 use crate::store::backends::Open;
@@ -246,7 +247,7 @@ async fn a_long_lane_is_erased_in_several_steps(open: &Open) {
     let mut events = Vec::new();
     for number in 0..1_200_u64 {
         let hash = if number % 4 == 0 { ERASED } else { OTHER };
-        events.push(recadero::store::append::Append {
+        events.push(recadero_core::store::append::Append {
             id: ev(&number.to_string()),
             contact: contact(hash),
             ..template.clone()

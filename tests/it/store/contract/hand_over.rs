@@ -1,9 +1,10 @@
 //! An endpoint that is taken over from another sender.
 
-use recadero::store::hand_over::{HandoverRequest, HandoverStep, hand_over};
-use recadero::store::records::{DroppedSummary, ResendFrom};
 use recadero_core::reporting::notice::NoticeKind;
 use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::store::hand_over::{HandoverRequest, HandoverStep, hand_over};
+use recadero_core::store::records::{DroppedSummary, ResendFrom};
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, StoreFixture, ep, ev, lane, ws};
@@ -25,7 +26,7 @@ async fn disabled_with(open: &Open, limits: Limits, lanes: u16) -> StoreFixture 
 }
 
 async fn seq_of(fixture: &StoreFixture, event: &str) -> Option<u64> {
-    fixture.store.waiting_seq(&ws("w"), &ep("ep_a"), &ev(event)).await.expect("waiting_seq")
+    fixture.store.find_waiting_seq(&ws("w"), &ep("ep_a"), &ev(event)).await.expect("waiting_seq")
 }
 
 async fn step(fixture: &StoreFixture, last_seq: u64, limit: usize) -> HandoverStep {

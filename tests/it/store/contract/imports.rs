@@ -1,11 +1,11 @@
 //! What imports need of the store: external ids, endpoints that start disabled, and large workspaces.
 
-use recadero::store::append::AppendOutcome;
-use recadero::store::lease::Claim;
-use recadero::store::records::{Config, Disabled, PutResult};
 use recadero_core::ids::EndpointId;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::AppendOutcome;
+use recadero_core::store::lease::Claim;
+use recadero_core::store::records::{Config, Disabled, PutResult};
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;

@@ -51,7 +51,7 @@ async fn a_journal_is_read_from_any_record_that_it_still_has(open: &Open) {
     for (first, expected, has_more) in
         [(None, &all[..], false), (Some(0), &[], true), (Some(2), &all[1..], false), (Some(3), &[], false)]
     {
-        let slice = journal.read_journal_from(partition, first).await.expect("read_journal_from");
+        let slice = journal.read_journal_slice(partition, first, None).await.expect("read_journal_from");
         assert_eq!((&slice.records[..], slice.has_more), (expected, has_more), "from {first:?}");
         assert_eq!((slice.start.removed, slice.start.position, slice.now_ms), (1, 77, fixture.now_ms()));
     }
@@ -87,7 +87,7 @@ async fn is_kept(fixture: &StoreFixture, workspace: &str, id: &str) -> bool {
     let options =
         AppendOptions { kept_types: [(ws(workspace), event.event_type.clone())].into(), ..AppendOptions::default() };
     let appender = fixture.store.open_appender().await.expect("open_appender");
-    let appended = appender.append_with(&[event], ReservedPermits::NONE, &options).await.expect("append");
+    let appended = appender.append(&[event], ReservedPermits::NONE, &options).await.expect("append");
     assert_eq!(appended.outcomes, [AppendOutcome::Unmatched]);
     let kept = records().await - before;
     assert_eq!(kept + appended.of_deleted_workspaces.len(), 1, "{id} is either kept or counted");

@@ -1,17 +1,18 @@
 //! The limits of the backlog and the dropped list, resending, and eviction under memory pressure.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
 use bytes::Bytes;
-use recadero::store::append::{Append, AppendOutcome, Appended};
-use recadero::store::lease::{Claim, NextStep};
-use recadero::store::maintenance::Evicted;
-use recadero::store::records::{ResendFrom, ResendResult};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::EventId;
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::{Append, AppendOutcome, Appended};
+use recadero_core::store::lease::{Claim, NextStep};
+use recadero_core::store::maintenance::Evicted;
+use recadero_core::store::records::{ResendFrom, ResendResult};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{
@@ -205,7 +206,7 @@ async fn an_expired_lane_is_not_reported_as_ready_after_a_step_back_of_the_clock
     fixture.publish(&["1"]).await;
     fixture.advance(2 * HOUR);
     let lease = fixture.lease(&lane("ep_a")).await;
-    fixture.store.give_back(&lease.lane, lease.token).await.expect("give_back");
+    fixture.store.give_back_one(&lease.lane, lease.token).await.expect("give_back");
     fixture.clock.step(-600_000);
     let round = fixture.run_maintenance().await;
     assert_eq!(counts(&round.dropped), [(DropReason::BacklogAge, 1)]);
@@ -333,7 +334,7 @@ async fn a_delivered_event_is_not_copied_again_while_its_copy_waits(open: &Open)
 
     assert_eq!(resend(&fixture, ResendFrom::Kept, &["2"]).await.done, [true]);
     fixture.disable("ep_a").await;
-    fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable");
+    fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable");
     assert_eq!(resend(&fixture, ResendFrom::Kept, &["2"]).await.done, [true], "the copy was discarded");
     assert_eq!(fixture.deliver_all().await, ["2"]);
 }

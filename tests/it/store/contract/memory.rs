@@ -2,10 +2,6 @@
 
 use std::sync::Arc;
 
-use recadero::store::append::Append;
-use recadero::store::history::LogReach;
-use recadero::store::lease::Commit;
-use recadero::store::records::{Attempt, AttemptRow};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::{EventType, Partition};
@@ -13,6 +9,10 @@ use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::Append;
+use recadero_core::store::history::LogReach;
+use recadero_core::store::lease::Commit;
+use recadero_core::store::records::{Attempt, AttemptRow};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{

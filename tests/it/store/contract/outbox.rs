@@ -1,15 +1,17 @@
 //! The outbox: notices are recorded once, leased, and sent again until they are settled.
 
-use recadero::store::append::Append;
-use recadero::store::lease::{Commit, NextStep};
-use recadero::store::notice_addresses::{AddressChange, AddressChangeResult};
-use recadero::store::notice_urls::NoticeUrl;
-use recadero::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
-use recadero::store::records::{Config, PutResult};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::{Channel, DropReason, NoticeKind};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::Append;
+use recadero_core::store::lease::{Commit, NextStep};
+use recadero_core::store::notice_addresses::{AddressChange, AddressChangeResult};
+use recadero_core::store::notice_urls::NoticeUrl;
+use recadero_core::store::outbox::{
+    LeasedNotice, NOTICE_LEASE, NoticeResult, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS,
+};
+use recadero_core::store::records::{Config, PutResult};
 
 use crate::fixtures::{client_certificate, endpoint_config, notice_address};
 use crate::store::backends::Open;
@@ -368,7 +370,7 @@ async fn the_owner_of_a_client_certificate_is_warned_once_before_it_expires(open
     let warned = async || {
         let expiring = fixture.run_maintenance().await.expiring_certificates;
         let notices = fixture.settle_notices().await;
-        assert!(notices.iter().all(|it| it.notice.is_about_certificate() && it.notice.endpoint == ep("ep_a")));
+        assert!(notices.iter().all(|it| it.notice.reason == "certificate" && it.notice.endpoint == ep("ep_a")));
         assert_eq!(notices.len(), 2 * expiring.len(), "one for RabbitMQ and one for the owner");
         notices.into_iter().next().map(|it| it.notice.id)
     };

@@ -1,14 +1,10 @@
 //! Queries of the API and the console: endpoints, the log, statistics and payloads.
 
+use recadero_core::store::records::UrlPart;
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero::store::append::{Append, AppendOutcome};
-use recadero::store::history::PastEvent;
-use recadero::store::lease::Commit;
-use recadero::store::records::{AttemptRow, HourStats, PutResult, ResendFrom};
-use recadero::store::retrying_lane::RetryingLane;
-use recadero::store::seek::Seek;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::attempts::remark::{Address, CertificateFault, DialFailure, Dials, Remark};
@@ -16,6 +12,12 @@ use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::EndpointId;
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::append::{Append, AppendOutcome};
+use recadero_core::store::history::PastEvent;
+use recadero_core::store::lease::Commit;
+use recadero_core::store::records::{AttemptRow, HourStats, PutResult, ResendFrom};
+use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::seek::Seek;
 
 use super::failures::health::fail_with;
 use crate::store::backends::{Open, START_MS};
@@ -470,7 +472,7 @@ async fn the_overview_counts_all_endpoints_and_lists_those_that_need_attention(o
         "most recently disabled first; next retry first"
     );
     assert_eq!(overview(1).await.2, "ep_b");
-    fixture.store.enable(&ws("w"), &ep("ep_b"), true).await.expect("enable");
+    fixture.store.enable_fully(&ws("w"), &ep("ep_b"), true).await.expect("enable");
     fixture.store.delete_endpoint(&ws("w"), &ep("ep_c")).await.expect("delete_endpoint");
     let (backlog, endpoints, disabled, suspect) = overview(10).await;
     assert_eq!((backlog, endpoints), (4, vec![(Enabled, 3)]));
@@ -496,7 +498,7 @@ async fn the_overview_ranks_endpoints_by_their_events(open: &Open) {
     fixture.store.delete_endpoint(&ws("w"), &ep("ep_b")).await.expect("delete_endpoint");
     assert_eq!(ranks(10).await, ["ep_a", "ep_a"]);
     fixture.disable("ep_a").await;
-    fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable");
+    fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable");
     fixture.run_maintenance().await;
     assert_eq!(ranks(10).await, ["", ""], "its events were discarded");
 }
@@ -507,7 +509,7 @@ async fn endpoints_and_events_are_found_without_their_workspace(open: &Open) {
     fixture.publish(&["1"]).await;
     let url = fixture.endpoint("ep_b").await.config.url;
     let find = async |text: &str, limit| {
-        let found = fixture.store.find_endpoints(text, limit).await.expect("find_endpoints");
+        let found = fixture.store.find_endpoints(text, UrlPart::Whole, limit).await.expect("find_endpoints").found;
         let mut found: Vec<_> = found.into_iter().map(|(workspace, id)| format!("{workspace}/{id}")).collect();
         found.sort();
         found
@@ -516,8 +518,8 @@ async fn endpoints_and_events_are_found_without_their_workspace(open: &Open) {
     assert_eq!(find(&url, 10).await, ["w/ep_a", "w/ep_b"], "by URL");
     assert_eq!(find(&url[8..12], 1).await.len(), 1, "by a part of the URL, with a limit");
     assert_eq!(find("ep_", 10).await, [""; 0], "a part of an id is not enough");
-    assert_eq!(fixture.store.find_event(&ev("1")).await.expect("find_event"), [ws("w")]);
-    assert_eq!(fixture.store.find_event(&ev("2")).await.expect("find_event"), []);
+    assert_eq!(fixture.store.find_event(&ev("1")).await.expect("find_event").found, [ws("w")]);
+    assert_eq!(fixture.store.find_event(&ev("2")).await.expect("find_event").found, []);
 }
 
 async fn retrying_lanes_are_listed_with_the_most_events_first(open: &Open) {

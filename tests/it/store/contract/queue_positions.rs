@@ -1,8 +1,9 @@
 //! The place of an event in the queue.
 
-use recadero::store::queue_place::{LocatedEvent, QueuePlace};
-use recadero::store::records::ResendFrom;
-use recadero::store::retrying_lane::RetryingLane;
+use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
+use recadero_core::store::records::ResendFrom;
+use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{SECOND, StoreFixture, ep, ev, lane, lane_of, ws};

@@ -1,9 +1,10 @@
 //! The records of replays, and the events that can be resent.
 
-use recadero::store::lease::Commit;
-use recadero::store::replays::{Replay, ReplayFilter, ReplayState};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::lease::Commit;
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{StoreFixture, contact, ep, expect_next, failed, lane, partition_of, ws};

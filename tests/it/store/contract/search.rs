@@ -1,8 +1,9 @@
 //! The search for workspaces and endpoints.
 
-use recadero::store::records::{Config, UrlPart, Workspace};
-use recadero::store::search::Search;
 use recadero_core::parsing::search_text::SearchText;
+use recadero_core::store::records::{Config, UrlPart, Workspace};
+use recadero_core::store::search::Search;
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{StoreFixture, ep, ws};
@@ -40,7 +41,7 @@ async fn a_search_finds_names_addresses_and_descriptions_whatever_their_case_and
     }
     for (typed, expected) in [("crm.exam", 1), ("https://crm.example/Hook", 1), ("crm.example/H", 0), ("Hook", 0)] {
         let searched = fixture.store.search(&search(typed, 10)).await.expect("search").endpoints;
-        let found = fixture.store.find_readable_endpoints(typed, UrlPart::Origin, 10).await.expect("find_endpoints");
+        let found = fixture.store.find_endpoints(typed, UrlPart::Origin, 10).await.expect("find_endpoints");
         assert_eq!([searched.len(), found.require_complete().expect("complete").len()], [expected; 2], "{typed}");
     }
     let only_workspaces = Search { has_endpoints: false, ..search("envios", 10) };

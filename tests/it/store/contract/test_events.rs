@@ -1,7 +1,7 @@
 //! The rows of test events in the attempts log.
 
-use recadero::store::records::{Attempt, AttemptRow};
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::store::records::{Attempt, AttemptRow};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{SECOND, StoreFixture, ep, ev, failed, lane, ws};

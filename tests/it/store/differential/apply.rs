@@ -1,25 +1,10 @@
 //! One of the compared stores: applies operations, and returns the results as text.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::fmt::Debug;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recadero::store::Store;
-use recadero::store::append::{Append, AppendOptions, Appender, PreLease, ReservedPermits};
-use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
-use recadero::store::erasure::ErasedData;
-use recadero::store::hand_over::{HandoverRequest, HandoverStep};
-use recadero::store::lease::{
-    Claim, ClaimRequest, Commit, DueQuery, Follower, Lease, NextStep, Pool, Postponement, Token,
-};
-use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
-use recadero::store::notice_addresses::{AddressChange, NoticeAddress};
-use recadero::store::notice_urls::NoticeUrl;
-use recadero::store::outbox::{LeasedNotice, NoticeResult};
-use recadero::store::records::{AttemptRow, Config, ResendFrom, Switch, Unblock, Workspace};
-use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
-use recadero::store::search::Search;
-use recadero::store::seek::Seek;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::EvictionCandidate;
@@ -28,7 +13,23 @@ use recadero_core::memory_pressure::report::Footprint;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::routing::route::Routing;
+use recadero_core::store::Store;
+use recadero_core::store::append::{Append, AppendOptions, Appender, PreLease, ReservedPermits};
+use recadero_core::store::condition_counts::{ConditionCounts, EndpointCounts};
+use recadero_core::store::erasure::ErasedData;
+use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
+use recadero_core::store::lease::{
+    Claim, ClaimRequest, Commit, DueQuery, Follower, Lease, NextStep, Pool, Postponement, Token,
+};
+use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
+use recadero_core::store::notice_addresses::{AddressChange, NoticeAddress};
+use recadero_core::store::notice_urls::NoticeUrl;
+use recadero_core::store::outbox::{LeasedNotice, NoticeResult};
+use recadero_core::store::records::{AttemptRow, Config, ResendFrom, Unblock, Workspace};
+use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
 use recadero_core::store::scans::Scope;
+use recadero_core::store::search::Search;
+use recadero_core::store::seek::Seek;
 
 use super::generate::Generator;
 use super::journal::{JournalOp, Parts};
@@ -161,7 +162,7 @@ impl Subject {
                     unknown_configs: lanes.filter(|lane| lane.index == 0).cloned().collect(),
                     kept_types: kept.map(|event| (event.workspace.clone(), event.event_type.clone())).collect(),
                 };
-                let result = self.appender.append_with(events, *permits, &options).await.map(|mut appended| {
+                let result = self.appender.append(events, *permits, &options).await.map(|mut appended| {
                     appended.configs.sort_by(|(one, _), (other, _)| one.cmp(other));
                     appended.ready.sort();
                     appended.dropped.sort();
@@ -184,7 +185,7 @@ impl Subject {
                 text(result)
             }
             Op::Claim(requests) => {
-                let result = store.claim(requests).await;
+                let result = store.claim_uncached(requests).await;
                 for claim in result.iter().flatten() {
                     if let Claim::Leased(lease) = claim {
                         observed.leases.push((**lease).clone());
@@ -208,7 +209,7 @@ impl Subject {
                 text(result)
             }
             Op::Postpone(leases, how) => format!("postponed {}", text(store.postpone(leases, *how).await)),
-            Op::GiveBack(lane, token) => text(store.give_back(lane, *token).await),
+            Op::GiveBack(lane, token) => text(store.give_back_one(lane, *token).await),
             Op::MaintainDue(partition, workspaces, log_age) => {
                 self.maintain_due(*partition, workspaces, *log_age).await
             }
@@ -319,7 +320,7 @@ impl Subject {
             Op::PutEndpoint(workspace, endpoint, config) => text(store.put_endpoint(workspace, endpoint, config).await),
             Op::DeleteEndpoint(workspace, endpoint) => text(store.delete_endpoint(workspace, endpoint).await),
             Op::Enable(workspace, endpoint, discard) => {
-                text(store.switch(workspace, endpoint, Switch::Enable { discard: *discard }).await)
+                text(store.enable(workspace, endpoint, *discard, Duration::MAX).await)
             }
             Op::Restore(workspace, endpoint, request) => {
                 let result = store.restore(workspace, endpoint, *request).await;
@@ -335,7 +336,7 @@ impl Subject {
                 let Some(named) = events.iter().rev().nth(choice % events.len().max(1)) else {
                     return Default::default();
                 };
-                let found = text(store.waiting_seq(workspace, endpoint, &named.id).await);
+                let found = text(store.find_waiting_seq(workspace, endpoint, &named.id).await);
                 let request = HandoverRequest { last_seq: named.seq, limit: *limit };
                 let result = store.hand_over(workspace, endpoint, request).await;
                 if let Ok(HandoverStep::More(_)) = result {
@@ -348,7 +349,7 @@ impl Subject {
                     text(store.endpoint(workspace, endpoint).await)
                 )
             }
-            Op::Disable(workspace, endpoint) => text(store.switch(workspace, endpoint, Switch::Disable).await),
+            Op::Disable(workspace, endpoint) => text(store.disable(workspace, endpoint).await),
             Op::Quota(workspace) => text(store.quota(workspace).await),
             Op::Attempts(workspace, endpoint, before, limit) => {
                 text(store.attempts(workspace, endpoint, *before, *limit).await)
@@ -368,7 +369,7 @@ impl Subject {
             }
             Op::Payload(workspace, endpoint, event) => {
                 let located = text(store.locate_event(workspace, endpoint, event).await);
-                format!("{located} {}", text(store.waiting_seq(workspace, endpoint, event).await))
+                format!("{located} {}", text(store.find_waiting_seq(workspace, endpoint, event).await))
             }
             Op::EraseContact(workspace, endpoint, contact) => {
                 let waiting = store.waiting_of_contact(workspace, endpoint, *contact).await;

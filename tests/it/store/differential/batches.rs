@@ -6,12 +6,12 @@ use std::sync::Arc;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use recadero::store::lease::{Commit, Follower, Lease, Token};
-use recadero::store::records::AttemptRow;
-use recadero::webhook::batch::Batch;
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::LaneId;
+use recadero_core::store::lease::{Commit, Follower, Lease, Token};
+use recadero_core::store::records::AttemptRow;
+use recadero_core::webhook::batch::Batch;
 
 use super::apply::{Observed, Op};
 

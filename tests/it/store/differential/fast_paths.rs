@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use recadero::clock::Clock;
-use recadero::observe::telemetry::Telemetry;
-use recadero::store::redis::{Encryption, Options, RedisStore};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
+use recadero_redis::{Encryption, Options, RedisStore};
 
 use super::apply::{Op, Subject};
 use super::generate::Generator;

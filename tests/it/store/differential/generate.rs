@@ -8,13 +8,6 @@ use bytes::Bytes;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt as _, SeedableRng as _};
-use recadero::store::append::{Append, Part, PreLease, ReservedPermits};
-use recadero::store::lease::{ClaimRequest, Commit, LEASE_MARGIN, Lease, Pool, Postponement, Token};
-use recadero::store::notice_urls::NoticeUrl;
-use recadero::store::outbox::NoticeResult;
-use recadero::store::records::{AttemptRow, Config, LANE_GENERATIONS_MAX, ResendFrom, Retention, Unblock, Workspace};
-use recadero::store::restore::RestoreRequest;
-use recadero::store::seek::Seek;
 use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
 use recadero_core::attempts::health::RECOVERY_TIME_MAX;
 use recadero_core::attempts::remark::Remark;
@@ -30,6 +23,15 @@ use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::{OnExhausted, Policy};
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::append::{Append, Part, PreLease, ReservedPermits};
+use recadero_core::store::lease::{ClaimRequest, Commit, LEASE_MARGIN, Lease, Pool, Postponement, Token};
+use recadero_core::store::notice_urls::NoticeUrl;
+use recadero_core::store::outbox::NoticeResult;
+use recadero_core::store::records::{
+    AttemptRow, Config, LANE_GENERATIONS_MAX, ResendFrom, Retention, Unblock, Workspace,
+};
+use recadero_core::store::restore::RestoreRequest;
+use recadero_core::store::seek::Seek;
 
 use super::apply::{Observed, Op};
 use super::batches::{self, Batches};

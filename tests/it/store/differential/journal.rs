@@ -5,11 +5,13 @@ use std::sync::Mutex;
 
 use rand::RngExt as _;
 use rand::rngs::StdRng;
-use recadero::store::Store;
-use recadero::store::journal::{ArchiveLink, ArchivedResend, Erased, JournalPart, JournalStatus, LinkState, Record};
-use recadero::store::queued_event::QueuedEvent;
-use recadero::store::replays::{Replay, ReplayFilter, ReplayState};
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
+use recadero_core::store::Store;
+use recadero_core::store::journal::{
+    ArchiveLink, ArchivedResend, Erased, JournalPart, JournalStatus, LinkState, Record,
+};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 
 use crate::store::backends::PARTITIONS;
 use crate::store::contract::replays::new_replay;
@@ -87,7 +89,7 @@ impl Parts {
                 let status = status(store, *partition).await;
                 let part = journal.read_journal(*partition).await.expect("read_journal");
                 self.0.lock().unwrap().insert(*partition, part.clone());
-                let slice = journal.read_journal_from(*partition, None).await.expect("read_journal_from");
+                let slice = journal.read_journal_slice(*partition, None, None).await.expect("read_journal_from");
                 assert!(slice.records.iter().zip(&part.records).all(|(one, other)| one == other), "{slice:?} {part:?}");
                 assert_eq!(slice.start.position, part.position);
                 // The order of the records of one operation is not defined, nor that of the workspaces. How many empty
@@ -159,7 +161,7 @@ impl Parts {
 /// than the part's last one, but no more than the part had. After a step back of the clock, these can include records
 /// behind the part. The stores may then stop at different ones, because a cut can leave more empty records in one.
 async fn is_trim_defined(store: &dyn Store, partition: Partition, part: &JournalPart) -> bool {
-    let slice = store.journal().unwrap().read_journal_from(partition, None).await.expect("read_journal_from");
+    let slice = store.journal().unwrap().read_journal_slice(partition, None, None).await.expect("read_journal_from");
     let times: Vec<u64> = part.records.iter().map(|(at_ms, _)| *at_ms).collect();
     let mut earlier = slice.records.iter().take_while(|(at_ms, _)| Some(at_ms) < times.last());
     slice.start.cuts == part.end.cuts || earlier.all(|(at_ms, _)| times.contains(at_ms))

@@ -6,8 +6,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use recadero_core::clock::rfc3339;
-use recadero_core::store::format::FORMAT_STAFF_TOKENS;
+use recadero_core::process::clock::rfc3339;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
@@ -97,7 +96,7 @@ impl From<StaffGrant> for StaffTokenView {
     request_body = NewStaffToken,
     responses(
         (status = 201, body = StaffTokenView),
-        (status = 409, description = "`conflict`: `RECADERO_TOKEN_KEYS` is not set, or the storage format is not raised yet; \
+        (status = 409, description = "`conflict`: `RECADERO_TOKEN_KEYS` is not set; \
             `limit_reached`: there are 1,024 staff tokens",
             body = problem::Body, content_type = "application/problem+json"),
     ),
@@ -113,7 +112,6 @@ pub async fn create(
         return Err(Problem::with_field(Code::InvalidBody, "name", "is empty; name the person who will use the token"));
     }
     let scopes = settings.scopes.map_or(Ok(Scopes::ENDPOINTS_READ), |names| Scopes::parse(&names))?;
-    service.require_format(FORMAT_STAFF_TOKENS, "name", "a staff token")?;
     audit::describe(|details| details.token = Some(name.clone()));
     let (grant, token) = service.create_staff_token(name, scopes, ttl).await?;
     Ok((StatusCode::CREATED, Json(StaffTokenView { token: Some(token), warnings: scopes.warnings(), ..grant.into() })))

@@ -11,7 +11,6 @@ use utoipa::openapi::Server;
 use super::{Installation, webhooks, without_events};
 
 /// The document of an installation, with its public URL as the server.
-#[doc(hidden)]
 pub fn streamed<'a>(installation: &Installation<'a>, public_url: Option<&Url>) -> impl Serialize + use<'a> {
     let mut document = without_events(installation);
     document.servers = public_url.map(|url| vec![Server::new(url.as_str().trim_end_matches('/'))]);
@@ -72,13 +71,13 @@ impl<T: Serialize> Serialize for WithEvents<'_, T> {
 mod tests {
     use recadero_core::events::event_types::EventTypes;
 
-    use super::super::document_of;
+    use super::super::document;
     use super::*;
 
     #[test]
     fn it_is_the_document_of_the_library() {
         let installation = Installation { event_types: &EventTypes::new([]), allow_http: true };
         let written = serde_json::to_value(streamed(&installation, None)).expect("JSON");
-        assert_eq!(written, serde_json::to_value(document_of(&installation)).expect("JSON"));
+        assert_eq!(written, serde_json::to_value(document(&installation)).expect("JSON"));
     }
 }

@@ -1,7 +1,7 @@
 //! Where a waiting event is in the queue, as the API shows it.
 
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::EventId;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::queue_place::QueuePlace;
 use recadero_core::store::retrying_lane::RetryingLane;
 use serde::Serialize;

@@ -10,8 +10,8 @@ use std::time::Duration;
 use lru::LruCache;
 use parking_lot::Mutex;
 use recadero_core::events::event_types::PlansByType;
+use recadero_core::flow::rate_limiter::{Rate, RateLimiter};
 use recadero_core::ids::{EventType, WorkspaceId};
-use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::routing::route::RoutingTable;
 
 use crate::{Code, Problem, Service};

@@ -3,9 +3,8 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use axum::extract::Request;
+use recadero_core::flow::keyed_permits::{self, Exhausted, KeyedPermits};
 use recadero_core::ids::WorkspaceId;
-use recadero_core::keyed_permits;
-use recadero_core::keyed_permits::{Exhausted, KeyedPermits};
 
 use super::{Service, SessionCaller, auth};
 use crate::Caller;

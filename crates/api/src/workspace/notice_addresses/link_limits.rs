@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::parsing::mail_address::mailbox;
+use recadero_core::process::clock::millis;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::{Store, StoreError};
 

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use recadero_api::Problem;
 use recadero_api::request::page::Params;
-use recadero_core::clock::rfc3339;
+use recadero_core::process::clock::rfc3339;
 
 use crate::widgets::time_field;
 

@@ -4,7 +4,7 @@ use recadero_api::history::event_search::{EventSearch, Stage};
 use recadero_api::request::fields;
 use recadero_api::request::page::Params;
 use recadero_api::{Code, Problem, ProblemReason, Service};
-use recadero_core::clock::rfc3339;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::store::event_log::{EventQuery, LogCursor};
 
 use crate::events::controls::Period;

@@ -3,8 +3,8 @@
 use recadero_api::history::dropped::DroppedFilter;
 use recadero_api::request::fields;
 use recadero_api::{Problem, Service};
-use recadero_core::clock::rfc3339;
 use recadero_core::ids::{ContactHash, EventType};
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::replays::{ReplayFilter, StoredCopy};
 
@@ -52,8 +52,7 @@ impl Selection {
             contact_id: form.get("contact_id").to_owned(),
             since_ms: time("since")?,
             until_ms: time("until")?.map(|last_ms| last_ms + SECOND_MS),
-            // `include_discarded` is a checkbox on the lists of earlier releases.
-            excludes_discarded: !form.get("exclude_discarded").is_empty() && form.get("include_discarded").is_empty(),
+            excludes_discarded: !form.get("exclude_discarded").is_empty(),
             is_only_recent: !form.get("only_recent").is_empty(),
         })
     }
@@ -122,7 +121,7 @@ impl Selection {
             reason: self.reason,
             dropped: self.dropped,
             contact: self.contact(),
-            exclude_discarded: self.excludes_discarded && service.can_exclude_discarded(),
+            exclude_discarded: self.excludes_discarded,
             ..ReplayFilter::default()
         })
     }

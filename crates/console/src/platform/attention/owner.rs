@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use recadero_api::{Problem, Service};
-use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::store::records::Endpoint;
 

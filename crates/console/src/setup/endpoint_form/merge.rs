@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::EventType;
 use recadero_core::parsing::text::one_line;
+use recadero_core::security::sha256;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::OnExhausted;
-use recadero_core::sha256;
 use recadero_texts::Locale;
 
 use super::fields::Fields;

@@ -57,7 +57,6 @@ impl Origin {
 
 /// A receiver that should be reachable.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Witness {
     pub workspace: WorkspaceId,
     pub origin: Origin,
@@ -97,7 +96,6 @@ enum Vote {
 
 /// A witness, and what this process has seen of it. Times are Unix milliseconds.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct KnownWitness {
     pub witness: Witness,
     pub endpoint: EndpointId,
@@ -283,7 +281,6 @@ fn unrelated<'a>(witnesses: impl IntoIterator<Item = &'a KnownWitness>, max: usi
 
 /// A probe that has failed.
 #[derive(Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct FailedProbe {
     pub known: KnownWitness,
     pub fault: Fault,
@@ -293,7 +290,6 @@ pub struct FailedProbe {
 
 /// What the probes for a suspicion have found.
 #[derive(Default, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Results {
     pub passed: Vec<KnownWitness>,
     pub failed: Vec<FailedProbe>,

@@ -5,7 +5,6 @@ use crate::names;
 names! {
     /// What can stand in braces.
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-    #[allow(missing_docs, reason = "the names say it")]
     pub enum Placeholder {
         Id = "{id}",
         Time = "{time}",

@@ -109,11 +109,17 @@ fn the_detail_for_an_invalid_body_names_the_cause_and_the_offset() {
         (None, &b""[..], "it is empty"),
         (None, b" \n", "it is nothing but whitespace"),
         (None, b"{\"a\" 1}", "expected ':' at byte 5"),
-        (None, b"\xef\xbb\xbf{}", "it begins with a byte order mark (bytes EF BB BF); publish UTF-8 without one"),
-        (None, b"{\0}\0", "UTF-16 or UTF-32 instead of UTF-8 at byte 1"),
-        (None, gzip, "it begins like gzip (bytes 1F 8B); publish the body uncompressed"),
-        (Some("gzip"), gzip, "content_encoding is gzip; publish the body uncompressed"),
-        (Some("aes gcm"), gzip, "content_encoding is \"aes gcm\"; publish the body uncompressed"),
+        (None, gzip, "invalid UTF-8 (byte 8B) at byte 1"),
+        (
+            Some("gzip"),
+            gzip,
+            "content_encoding is gzip; publish the body uncompressed (invalid UTF-8 (byte 8B) at byte 1)",
+        ),
+        (
+            Some("aes gcm"),
+            gzip,
+            "content_encoding is \"aes gcm\"; publish the body as plain UTF-8 (invalid UTF-8 (byte 8B) at byte 1)",
+        ),
         (
             Some("Deflate"),
             b"\xab\x56",
@@ -132,7 +138,6 @@ fn the_detail_for_an_invalid_body_names_the_cause_and_the_offset() {
         (None, b"{\"a\":1} // b", "JSON does not allow comments at byte 8"),
         (None, b"{\"a\":1", "the body is cut off at byte 6"),
         (None, b"{} {}", "more data after the end of the value at byte 3"),
-        (None, b"\"\xed\xa0\xbd\"", "a surrogate encoded as three bytes (CESU-8 instead of UTF-8) at byte 1"),
     ] {
         assert_eq!(detail(content_encoding, body), expected, "{content_encoding:?} {body:?}");
     }

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 /// The properties of a message, including its headers.
 #[derive(Clone, PartialEq, Default, Debug)]
-#[allow(missing_docs, reason = "AMQP defines them")]
 pub struct Properties {
     pub content_type: Option<String>,
     pub content_encoding: Option<String>,
@@ -31,7 +30,6 @@ pub struct Properties {
 
 /// The value of a header.
 #[derive(Clone, PartialEq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum FieldValue {
     /// Text, usually in UTF-8.
     Text(Vec<u8>),

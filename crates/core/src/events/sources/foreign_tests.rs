@@ -39,7 +39,7 @@ fn message(headers: &[(&str, &str)], body: impl Into<Vec<u8>>) -> Message {
 
 fn decode(mapping: &Mapping, message: &Message) -> Result<Event, Rejection> {
     let types = EventTypes::new([]).with_unknown(UnknownEventTypes::Ignore);
-    message.decode_with(&Sources::new(vec![source("shop", mapping.clone())]), &types, 2_000)
+    message.decode(&Sources::new(vec![source("shop", mapping.clone())]), &types, 2_000)
 }
 
 fn parts(event: &Event) -> [&str; 4] {

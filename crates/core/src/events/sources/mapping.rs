@@ -26,14 +26,13 @@ use crate::events::trace::Traceparent;
 use crate::ids::{ContactHash, EventId, EventType, WORKSPACE_RULE, WorkspaceId};
 use crate::json::{Field, Lookup, Pointer};
 use crate::names;
-use crate::sha256;
+use crate::security::sha256;
 
 /// The number of hexadecimal digits in an id that stands for several values.
 const ID_DIGITS: usize = 32;
 
 /// Where the messages of a source have the parts of an event.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Origins {
     pub workspace: Origin,
     pub event_type: Origin,
@@ -347,7 +346,6 @@ impl Mapping {
 
 impl Source {
     /// Whether its messages can become events of this type. Only a constant or the routing key can rule that out.
-    #[doc(hidden)]
     pub fn may_have_type(&self, event_type: &str) -> bool {
         let mapping = &self.mapping;
         let names = mapping.types.keys().map(String::as_str).chain([event_type]);

@@ -28,7 +28,6 @@ pub enum Origin {
 names! {
     /// The AMQP properties that can say something about an event.
     #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-    #[allow(missing_docs, reason = "AMQP defines them")]
     pub enum Property {
         MessageId = "message_id",
         CorrelationId = "correlation_id",

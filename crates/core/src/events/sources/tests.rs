@@ -68,7 +68,7 @@ fn received(OutgoingMessage { routing_key, properties, body, .. }: OutgoingMessa
 }
 
 fn decode(origins: Origins, message: &Message) -> Result<Event, Rejection> {
-    message.decode_with(&sources(origins), &EventTypes::new([]), BYTES_MAX)
+    message.decode(&sources(origins), &EventTypes::new([]), BYTES_MAX)
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn a_message_that_does_not_fit_is_rejected_with_the_place_of_the_value() {
 fn an_unknown_type_is_accepted_or_ignored_as_in_any_other_message() {
     let decode = |rule, body| {
         let message = Message { routing_key: "order.paid".to_owned(), ..message(body) };
-        let decoded = message.decode_with(&sources(origins()), &EventTypes::new([]).with_unknown(rule), BYTES_MAX);
+        let decoded = message.decode(&sources(origins()), &EventTypes::new([]).with_unknown(rule), BYTES_MAX);
         decoded.map(|event| event.event_type.to_string()).map_err(|rejection| rejection.reason)
     };
     assert_eq!(decode(UnknownEventTypes::Accept, BODY), Ok("order.paid".to_owned()));
@@ -185,7 +185,7 @@ fn the_first_source_whose_key_matches_maps_a_message() {
     }
     let mut other = message(BODY);
     other.set_source(b"other");
-    let rejection = other.decode_with(&all, &EventTypes::new([]), BYTES_MAX).unwrap_err();
+    let rejection = other.decode(&all, &EventTypes::new([]), BYTES_MAX).unwrap_err();
     assert!(rejection.detail.ends_with("no source has the exchange other"), "{rejection}");
 }
 

@@ -83,7 +83,8 @@ fn the_reason_of_a_dead_lettered_message_is_recovered() {
         message.properties.headers.insert(DEATH_REASON_HEADER.to_owned(), DEATH_REJECTED.into());
         message
     };
-    let recovered = |message: &Message| infer_rejection(message, &types, 100).map(|rejection| rejection.reason);
+    let recovered =
+        |message: &Message| infer_rejection(message, Sources::none(), &types, 100).map(|rejection| rejection.reason);
     assert_eq!(recovered(&dead_lettered(b"{")), Some(RejectReason::NotJson));
     assert_eq!(recovered(&dead_lettered(b"{}")), Some(RejectReason::StoreError));
     assert_eq!(recovered(&rejected_message(&dead_lettered(b"{"))), None, "the reason is in its header");

@@ -65,11 +65,7 @@ impl Mistake {
         } else if let Some(name) = named("duplicate field `") {
             about(name, "is set twice; remove one")
         } else if let Some((name, known)) = unknown("field", message) {
-            let advice = match nearest(name, &known) {
-                Some(nearest) => format!("did you mean {nearest}?"),
-                None if known.is_empty() => "remove it".to_owned(),
-                None => format!("the fields are {}", known.join(", ")),
-            };
+            let advice = advice(name, &known);
             match about(name, "") {
                 (field, name) if name.is_empty() => (field, format!("unknown field; {advice}")),
                 (field, _) => (field, format!("unknown field {name}; {advice}")),
@@ -80,6 +76,20 @@ impl Mistake {
             (field, wrong_value(message).unwrap_or_else(|| message.to_owned()))
         };
         Self { field, place: None, sentence }
+    }
+
+    /// The mistake of a field whose `name`, the end of its path, is none of the known ones.
+    pub fn of_unknown_field(field: &str, name: &str, known: &[&str]) -> Self {
+        Self { field: field.to_owned(), place: None, sentence: format!("unknown field; {}", advice(name, known)) }
+    }
+}
+
+/// What to write instead of an unknown name.
+fn advice(name: &str, known: &[&str]) -> String {
+    match nearest(name, known) {
+        Some(nearest) => format!("did you mean {nearest}?"),
+        None if known.is_empty() => "remove it".to_owned(),
+        None => format!("the fields are {}", known.join(", ")),
     }
 }
 

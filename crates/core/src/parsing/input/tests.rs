@@ -4,17 +4,17 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde::Deserialize;
 
-use super::file::{self, Decoder, NotText};
+use super::file::{self, NotText};
 use super::{json, typed};
 use crate::parsing::text::{BYTE_ORDER_MARK, all_invisible};
 
-/// Saves a text in one of six encodings, with these line ends.
+/// Saves a text with these line ends: as plain UTF-8, or with a byte order mark as UTF-8 or one of the two UTF-16.
 fn saved(text: &str, encoding: usize, line_end: &str) -> Vec<u8> {
-    let mark = (encoding % 2 == 1).then_some(BYTE_ORDER_MARK);
+    let mark = (encoding > 0).then_some(BYTE_ORDER_MARK);
     let text: String = mark.into_iter().chain(text.replace('\n', line_end).chars()).collect();
-    match encoding / 2 {
-        0 => text.into_bytes(),
-        1 => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+    match encoding {
+        0 | 1 => text.into_bytes(),
+        2 => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         _ => text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
     }
 }
@@ -32,27 +32,19 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(40), ..ProptestConfig::default() })]
 
     #[test]
-    fn encodings_line_ends_and_pieces_make_no_difference(
-        text in "[!-O][ -~\nñ€🦀]{0,40}", encoding in 0..6_usize, line_end in line_ends(), piece in 1..9_usize,
-    ) {
-        let bytes = saved(&text, encoding, line_end);
+    fn the_encoding_makes_no_difference(text in "[ -~\nñ€🦀]{0,40}", encoding in 0..4_usize) {
+        let bytes = saved(&text, encoding, "\n");
         prop_assert_eq!(file::text(&bytes), Ok(text.as_str().into()));
-        let (mut decoder, mut decoded) = (Decoder::default(), String::new());
-        for piece in bytes.chunks(piece) {
-            decoder.push(piece, false, &mut decoded)?;
-        }
-        decoder.push(&[], true, &mut decoded)?;
-        prop_assert_eq!(decoded, text);
     }
 
     #[test]
     fn joined_and_indented_pem_files_have_all_their_blocks(
-        encoding in 0..6_usize, line_end in line_ends(), indent in " {0,4}", ends_line in any::<bool>(),
+        encoding in 0..4_usize, line_end in line_ends(), indent in " {0,4}", ends_line in any::<bool>(),
     ) {
         let block = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         let first = if ends_line { block } else { block.trim_end() }.replace('\n', &format!("{indent}\n{indent}"));
         let bytes = [saved(&first, encoding, line_end), saved(block, encoding, line_end)].concat();
-        prop_assert_eq!(file::pem(&bytes), Ok(block.repeat(2)));
+        prop_assert_eq!(file::pem(&bytes), block.repeat(2));
     }
 
     #[test]
@@ -66,10 +58,8 @@ proptest! {
 
 #[test]
 fn what_is_not_text_is_refused_with_its_cause() {
-    assert_eq!(file::text(b"a\r\nb\nCaf\xe9\n"), Err(NotText::Encoding { line: 3, encoding: "UTF-8" }));
-    assert_eq!(file::text(b"\xff\xfe\0\0a\0\0\0"), Err(NotText::Format("UTF-32")));
-    assert_eq!(file::text(b"\x1f\x8b\x08"), Err(NotText::Format("compressed with gzip")));
-    assert!(file::pem(b"# Caf\xe9\n-----BEGIN A-----\n").unwrap().ends_with("\n-----BEGIN A-----\n"));
+    assert_eq!(file::text(b"a\r\nb\nCaf\xe9\n"), Err(NotText { line: 3, encoding: "UTF-8" }));
+    assert!(file::pem(b"# Caf\xe9\n-----BEGIN A-----\n").ends_with("\n-----BEGIN A-----\n"));
 }
 
 #[test]

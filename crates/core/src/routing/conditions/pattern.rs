@@ -25,11 +25,6 @@ impl Pattern {
         self.0.findings.flaw.clone().map_or(Ok(()), Err)
     }
 
-    /// An operator of the pattern that the release of storage format 3 cannot read.
-    pub fn operator_of_format_4(&self) -> Option<&'static str> {
-        self.0.findings.later_operator
-    }
-
     /// The paths of the pattern that neither the sample nor the schema of an event type has.
     pub fn unknown_paths(&self, description: &Description) -> Vec<UnknownPath> {
         paths::unknown(&self.0.fields, description)

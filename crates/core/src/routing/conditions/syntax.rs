@@ -46,8 +46,6 @@ pub(super) struct Parsed {
 pub(super) struct Findings {
     /// The first reason not to save the pattern.
     pub flaw: Option<PatternError>,
-    /// The first operator that the release of storage format 3 does not know.
-    pub later_operator: Option<&'static str>,
 }
 
 pub(super) fn parse(text: &str) -> Result<Parsed> {
@@ -152,23 +150,12 @@ impl Findings {
                 }
                 Ok(Test::Numeric(range))
             }
-            "cidr" => match self.later_operand("cidr", operand, path)?.parse() {
+            "cidr" => match string_operand("cidr", operand, path)?.parse() {
                 Ok(network) => Ok(Test::Cidr(network)),
                 Err(_) => error(path, "cidr must be a network, such as \"10.0.0.0/24\" or \"2001:db8::1/128\""),
             },
-            "exactly" => {
-                Ok(Test::Equals(Literal::Text(self.later_operand("exactly", operand, path)?.as_bytes().into())))
-            }
+            "exactly" => Ok(Test::Equals(Literal::Text(string_operand("exactly", operand, path)?.as_bytes().into()))),
             name => self.string_test(name, operand, path),
-        }
-    }
-
-    /// The string of an operator that needs storage format 4.
-    fn later_operand(&mut self, operator: &'static str, operand: &Content<'_>, path: Path<'_>) -> Result<String> {
-        self.later_operator.get_or_insert(operator);
-        match operand.value() {
-            Value::Text(text) => Ok(shown(text)),
-            _ => error(path, format!("{operator} must be a string")),
         }
     }
 
@@ -177,7 +164,7 @@ impl Findings {
         if operator != "wildcard" {
             return text_test(operator, operand, path).map(Test::Text);
         }
-        let wildcard = Wildcard::parse(&self.later_operand("wildcard", operand, path)?);
+        let wildcard = Wildcard::parse(&string_operand("wildcard", operand, path)?);
         wildcard.map(Test::Wildcard).or_else(|problem| error(path, problem))
     }
 
@@ -233,6 +220,14 @@ fn literal(content: &Content<'_>, path: Path<'_>) -> Result<Literal> {
         Value::Number(number) => Ok(Literal::Number(Decimal::parse(number))),
         Value::Constant(constant) => Ok(Literal::Constant((*constant).into())),
         Value::Array(_) | Value::Object(_) => error(path, "has a list inside a list; write its values directly"),
+    }
+}
+
+/// The operand of an operator that takes a string.
+fn string_operand(operator: &str, operand: &Content<'_>, path: Path<'_>) -> Result<String> {
+    match operand.value() {
+        Value::Text(text) => Ok(shown(text)),
+        _ => error(path, format!("{operator} must be a string")),
     }
 }
 

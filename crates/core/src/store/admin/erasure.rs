@@ -44,7 +44,7 @@ pub trait ErasureStore: Send + Sync {
     ) -> Result<ErasureStep>;
 
     /// Records an erasure for the archive. Its time is now, or else just after the workspace's previous one. It is refused
-    /// while [too many](crate::store::journal::ERASURES_BYTES_MAX) wait. The default is for a store without journals.
+    /// while [too many](crate::store::journal::ERASURES_BYTES_MAX) wait.
     ///
     /// - **An archive that is off** can be turned on again with its files. The erasure is therefore recorded if the workspace's
     ///   partition has ever had a journal, whatever the options of the live processes are.
@@ -52,15 +52,11 @@ pub trait ErasureStore: Send + Sync {
     ///   [waited too long](crate::store::journal::ERASURES_REFUSED_MS_MAX), one erasure of the whole history replaces them.
     /// - **[`Erased::Workspace`]** is for a workspace that has only a history. It revokes the tokens, and unless the workspace
     ///   exists, it counts as [deleted](crate::store::AdminStore::delete_workspace). That operation records its own erasure.
-    #[doc(hidden)]
-    async fn mark_erased(&self, _workspace: &WorkspaceId, _subject: &Erased) -> Result<Marked> {
-        Ok(Marked::Unneeded)
-    }
+    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Marked>;
 }
 
 /// The position at which a step continues. Only the store knows what it means.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct ErasurePosition {
     pub part: u8,
     pub after: u64,

@@ -46,27 +46,12 @@ pub enum HandoverStep {
 
 /// Removes the events up to a number and enables the endpoint. It first waits for attempts in progress, which take at most
 /// `timeout`. `count` gets the number of events that each step has removed.
+/// Returns `false` if something else has enabled or deleted the endpoint.
 ///
 /// # Errors
 ///
 /// Those of the store. The endpoint may then still be disabled.
 pub async fn hand_over(
-    store: &(impl AdminStore + ?Sized),
-    workspace: &WorkspaceId,
-    endpoint: &EndpointId,
-    last_seq: u64,
-    timeout: Duration,
-    count: impl FnMut(u64),
-) -> Result<()> {
-    try_hand_over(store, workspace, endpoint, last_seq, timeout, count).await.map(drop)
-}
-
-/// Like [`hand_over`]. Returns `false` if it has not enabled the endpoint, because something else has enabled or deleted it.
-///
-/// # Errors
-///
-/// The same.
-pub async fn try_hand_over(
     store: &(impl AdminStore + ?Sized),
     workspace: &WorkspaceId,
     endpoint: &EndpointId,

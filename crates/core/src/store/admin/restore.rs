@@ -50,7 +50,6 @@ pub struct RestoreRequest {
 
 /// The result of a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct RestoreStep {
     pub restored: u64,
     pub progress: RestoreProgress,

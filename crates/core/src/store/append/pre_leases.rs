@@ -42,7 +42,6 @@ impl ReservedPermits {
 
 /// A lease that an append has taken. It is for the first attempt of an event, in the healthy pool.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct PreLease {
     pub lane: LaneId,
     /// The token of the reservation, which holds the lease.
@@ -84,14 +83,10 @@ pub trait PermitReservation: Send + Sync {
     fn permits(&self) -> ReservedPermits;
 
     /// The lanes of the append whose configuration the deliverer lacks.
-    #[doc(hidden)]
-    fn unknown_configs(&self) -> BTreeSet<LaneId> {
-        BTreeSet::new()
-    }
+    fn unknown_configs(&self) -> BTreeSet<LaneId>;
 
     /// Hands over the configurations that the append has returned, before its leases.
-    #[doc(hidden)]
-    fn use_configs(&self, _configs: Vec<(LaneId, Arc<Config>)>) {}
+    fn use_configs(&self, configs: Vec<(LaneId, Arc<Config>)>);
 
     /// Hands over the leases that the append has taken.
     fn use_pre_leases(self: Box<Self>, pre_leases: Vec<PreLease>);

@@ -86,7 +86,6 @@ use crate::store::records::{AttemptRow, Config};
 /// An empty lane is idle, whatever the state of its endpoint. If the workspace has lost its plan, failures still count,
 /// and the lane still waits for its retry. It becomes *held* when it is claimed.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Commit {
     pub lane: LaneId,
     pub token: Token,
@@ -164,20 +163,17 @@ impl Commit {
     }
 
     /// What a failure says about the endpoint.
-    #[doc(hidden)]
     pub fn scope(&self, policy: &Policy) -> FailureScope {
         self.config.failure_scope(self.outcome, self.row.status, &self.row.excerpt, policy)
     }
 
     /// Whether a chat service has asked for a pause. That uses neither an attempt nor the error quota: while another
     /// sender fills the channel, every retry would be refused too.
-    #[doc(hidden)]
     pub fn is_channel_busy(&self) -> bool {
         self.config.format.is_chat() && self.row.status == Some(429)
     }
 
     /// If the receiver has answered 429: for how long that pauses the endpoint.
-    #[doc(hidden)]
     pub fn pause_after_429(&self) -> Option<Duration> {
         if self.outcome != Outcome::Failed(FailureReason::Status) || self.row.status != Some(429) {
             return None;

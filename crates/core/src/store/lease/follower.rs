@@ -9,7 +9,6 @@ use crate::store::records::{AttemptRow, Config};
 
 /// An event behind the head in a [batch](crate::attempts::batch).
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct Follower {
     /// The number of the event at its endpoint.
     pub seq: u64,

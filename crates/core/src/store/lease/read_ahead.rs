@@ -29,13 +29,11 @@ impl ReadAhead {
     }
 
     /// The size of their bodies.
-    #[doc(hidden)]
     pub fn bytes(&self) -> usize {
         self.events.iter().map(|(_, event)| event.body.len()).sum()
     }
 
     /// Whether all events have been used.
-    #[doc(hidden)]
     pub fn is_used_up(&self) -> bool {
         self.start >= self.events.len()
     }

@@ -9,7 +9,6 @@ use crate::store::{PAGE_ROWS_MAX, QueryStore, Result};
 
 /// An event that an endpoint has or had.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct PastEvent {
     /// The number of the event at its endpoint.
     pub seq: u64,
@@ -35,7 +34,6 @@ impl PastEvent {
 }
 
 /// The record of a drop.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PastDrop {
     pub event: PastEvent,
@@ -45,7 +43,6 @@ pub struct PastDrop {
 
 /// What became of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub enum EventState {
     /// It is in a lane.
     Waiting,

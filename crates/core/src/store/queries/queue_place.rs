@@ -6,7 +6,6 @@ use crate::store::retrying_lane::RetryingLane;
 
 /// An event whose payload an endpoint still has.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct LocatedEvent {
     pub event: QueuedEvent,
     /// Its place in the queue. `None` if it was delivered, skipped or dropped.
@@ -15,7 +14,6 @@ pub struct LocatedEvent {
 
 /// The place of an event in its lane, and what the lane waits for.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct QueuePlace {
     pub lane: LaneId,
     /// The number of events in the lane that are sent before this one.

@@ -7,7 +7,6 @@ use crate::ids::{EventId, LaneId};
 
 /// A lane whose first event has failed and will be retried before the others are sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
 pub struct RetryingLane {
     pub lane: LaneId,
     /// Its first event.

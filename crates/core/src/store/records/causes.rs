@@ -10,7 +10,6 @@ use crate::attempts::health::{FailureScope, failure_scope_in};
 use crate::reporting::notice::DisableReason;
 use crate::settings::policy::Policy;
 
-#[doc(hidden)]
 impl AttemptRow {
     /// What the row says about its request and answer. It has neither the URL nor the format.
     pub fn exchange(&self) -> Exchange<'_> {
@@ -29,7 +28,6 @@ impl AttemptRow {
     }
 }
 
-#[doc(hidden)]
 impl Endpoint {
     /// Whether it sends events, and why not.
     pub fn sending(&self) -> Sending {
@@ -56,7 +54,6 @@ impl Endpoint {
     }
 }
 
-#[doc(hidden)]
 impl Config {
     /// The cause of a row of the endpoint's log. `None` for a skipped event.
     pub fn cause_of(&self, row: &AttemptRow, policy: &Policy) -> Option<Cause> {

@@ -4,7 +4,6 @@ use super::{AttemptRow, Config};
 use crate::settings::body_format::BodyFormat;
 use crate::settings::pace::Rate;
 
-#[doc(hidden)]
 impl Config {
     /// Sets the format. [`Config::version`] must still be that of the old one.
     pub fn change_format(&mut self, format: BodyFormat) {

@@ -18,7 +18,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::Replay;
-use crate::clock::millis;
+use crate::process::clock::millis;
 use crate::store::records::Endpoint;
 
 /// A replay of up to this many events is added at once.

@@ -22,8 +22,6 @@ const RUNS_MAX: usize = 1_000;
 
 /// An event or a resent copy whose payload the store has.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
-#[doc(hidden)]
 pub struct StoredCopy {
     pub event: ResendableEvent,
     pub origin: Origin,
@@ -54,7 +52,6 @@ impl StoredCopy {
 
 /// The numbers at which a replay sends an event.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Selection {
     /// The first and the last number of each run, in order, and whether its events are taken out of the dropped list.
     runs: Vec<(u64, u64, bool)>,

@@ -11,10 +11,10 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use ring::hmac;
 
 use super::{IGNORING_THE_END, PREFIX, Received, Secret};
-use crate::clock::millis;
 use crate::credentials::custom_signature::{Content, CustomSignature, Encoding, Hash, Key, Placeholder};
 use crate::ids::WorkspaceId;
-use crate::sha256;
+use crate::process::clock::millis;
+use crate::security::sha256;
 use crate::webhook::header_names::WEBHOOK_ID;
 use crate::webhook::headers::HeaderInput;
 

@@ -18,7 +18,7 @@ use super::{Received, Secret};
 use crate::credentials::custom_signature::{self, Content, CustomSignature, Key, Name, Placeholder};
 use crate::ids::EndpointId;
 use crate::json::{self, JsonWriter};
-use crate::sha256::HmacKey;
+use crate::security::sha256::HmacKey;
 use crate::webhook::header_names::{
     WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_EVENT, X_WEBHOOK_SIGNATURE,
 };
@@ -127,12 +127,8 @@ pub enum Mistake {
 
 /// Verifies both signatures of a request that a receiver got. If one does not verify, finds the mistake that explains
 /// it.
-pub fn diagnose(headers: &HeaderMap, body: &[u8], context: &Context<'_>) -> Diagnosis {
-    diagnose_with(None, headers, body, context)
-}
-
-/// The same for a request that can have a custom signature, too.
-pub fn diagnose_with(
+/// `signature` is the custom signature that the request may have too.
+pub fn diagnose(
     signature: Option<&CustomSignature>,
     headers: &HeaderMap,
     body: &[u8],

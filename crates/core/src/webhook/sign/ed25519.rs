@@ -13,7 +13,7 @@ use base64::engine::general_purpose::STANDARD;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 
 use crate::ids::EndpointId;
-use crate::sha256;
+use crate::security::sha256;
 
 /// The number of random bytes of a private key.
 pub const SEED_BYTES: usize = 32;

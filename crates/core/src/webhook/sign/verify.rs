@@ -32,15 +32,6 @@ pub enum VerificationError {
     Mismatch,
 }
 
-/// The names of the first release.
-#[doc(hidden)]
-#[expect(non_upper_case_globals, reason = "they stand for variants")]
-impl VerificationError {
-    pub const OtherSecret: Self = Self::UnsupportedSecret;
-    pub const Timestamp: Self = Self::InvalidTimestamp;
-    pub const NotNow: Self = Self::OutsideTolerance;
-}
-
 impl Secret {
     /// Whether `header` is the `X-Webhook-Signature` of `body`.
     pub fn verify_body(&self, body: &[u8], header: &str) -> bool {

@@ -1,9 +1,9 @@
 //! Tests of lanes that are leased before their previous worker has ended.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::store::LeaseStore;
 use recadero_core::store::lease::{ClaimRequest, Pool, Token};
 
 use super::{SchedulerFixture, count_due, lane, stopped, until_given_back};
@@ -52,9 +52,9 @@ async fn a_lane_that_is_pre_leased_while_its_worker_leaves_is_given_back_without
 async fn a_claim_that_returns_while_the_lane_has_a_worker_waits_for_that_worker() {
     let mut fixture = pre_leased_while_busy().await;
     let (_, token) = fixture.scheduler.lanes.deferred_leases().next().expect("the lane is leased");
-    fixture.store.give_back(&lane(), token).await.expect("give_back");
+    fixture.store.give_back_one(&lane(), token).await.expect("give_back");
     let (pool, requests) = (Pool::Healthy, vec![ClaimRequest::new(lane(), Token(8), None)]);
-    let claims = fixture.store.claim(&requests).await.expect("claim");
+    let claims = fixture.store.claim_uncached(&requests).await.expect("claim");
     let scheduler = &mut fixture.scheduler;
     assert!(scheduler.permits.try_acquire(pool, &lane().workspace));
     scheduler.claiming[pool] += 1;

@@ -1,17 +1,21 @@
 //! Tests of eight deliverers that divide the polls, on virtual time.
 
+use crate::egress::Egress;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Postponed};
-use recadero_core::clock::{Clock, TimeSource};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::ids::{LaneId, Partition};
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
+use recadero_core::process::clock::{Clock, TimeSource};
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::append::{Append, Appender, ReservedPermits};
+use recadero_core::store::append::{Append, ReservedPermits};
 use recadero_core::store::records::{Config, Workspace};
 use recadero_core::store::{AdminStore, QueryStore, Store};
 use recadero_core::webhook::client_certificate::CertificateProblem;
@@ -110,11 +114,13 @@ impl Installation {
             policy: Arc::default(),
             inflight_max: 2,
             slow_max: 0,
+            event_types: Arc::new(EventTypes::new([])),
             grace: Duration::ZERO,
             seed: [self.senders.len() as u8; 32],
         };
         let telemetry = Telemetry::new([self.full_polls.clone() as Arc<dyn Sink>]);
-        let components = Components { store, sender, clock: clock.clone(), telemetry };
+        let egress = Egress::new(sender, store.clone(), clock.clone(), &options.policy);
+        let components = Components { store, egress, clock: clock.clone(), telemetry };
         tokio::spawn(Deliverer::new(options, components, members).run(CancellationToken::new()));
     }
 
@@ -123,7 +129,7 @@ impl Installation {
         let routing_version = self.store.routing(&lane().workspace).await.unwrap().version;
         for index in 0..lanes {
             let event = Append { routing_version, ..event(&index.to_string(), vec![LaneId { index, ..lane() }]) };
-            self.store.append(&[event], ReservedPermits::NONE).await.unwrap();
+            self.store.append_plainly(&[event], ReservedPermits::NONE).await.unwrap();
         }
     }
 

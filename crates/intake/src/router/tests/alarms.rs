@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use recadero_core::publisher::OutgoingMessage;
-use recadero_core::rejects::REASON_HEADER;
+use recadero_core::messaging::publisher::OutgoingMessage;
+use recadero_core::messaging::rejects::REASON_HEADER;
 use recadero_core::store::StoreError;
 use recadero_core::store::append::MemoryUsage;
 use tokio_util::sync::CancellationToken;

@@ -2,6 +2,7 @@
 //! only the reply is lost. They wrap the in-process broker and the in-memory store.
 
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -9,16 +10,20 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use recadero_core::broker::{Broker, Subscription};
+use recadero_core::events::message::{Message, Tag};
+use recadero_core::ids::WorkspaceId;
 use recadero_core::ids::{LaneId, Partition};
-use recadero_core::message::{Message, Tag};
+use recadero_core::messaging::broker::{Broker, Subscription};
+use recadero_core::messaging::publisher::{BrokerError, OutgoingMessage};
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
-use recadero_core::publisher::{BrokerError, OutgoingMessage};
+use recadero_core::routing::route::Routing;
 use recadero_core::store::append::{
-    Append, AppendStore, Appended, Appender, DiskSync, MemoryUsage, PermitReservation, PreLease, ReadyNotifier,
-    ReservedPermits,
+    Append, AppendOptions, AppendStore, Appended, Appender, DiskSync, MemoryUsage, PermitReservation, PreLease,
+    ReadyNotifier, ReservedPermits,
 };
+use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::lease::Token;
+use recadero_core::store::records::Config;
 use recadero_core::store::{Result, StoreError};
 use recadero_memory::broker::LocalBroker;
 use recadero_memory::store::MemoryStore;
@@ -130,26 +135,20 @@ impl Broker for FlakyBroker {
         Ok(())
     }
 
-    async fn subscribe(&self, queue: usize, prefetch: u16) -> std::result::Result<Box<dyn Subscription>, BrokerError> {
-        self.1.priorities.lock().push(None);
+    async fn subscribe(
+        &self,
+        queue: usize,
+        prefetch: u16,
+        priority: Option<NonZeroU16>,
+    ) -> std::result::Result<Box<dyn Subscription>, BrokerError> {
+        self.1.priorities.lock().push(priority);
         let failure = self.1.next_failure(Op::Subscribe).await;
-        let inner = self.0.subscribe(queue, prefetch).await?;
+        let inner = self.0.subscribe(queue, prefetch, priority).await?;
         if failure.is_some() {
             Err(broker_error())
         } else {
             Ok(Box::new(FlakySubscription(inner, Arc::clone(&self.1))))
         }
-    }
-
-    async fn subscribe_with_priority(
-        &self,
-        queue: usize,
-        prefetch: u16,
-        priority: NonZeroU16,
-    ) -> std::result::Result<Box<dyn Subscription>, BrokerError> {
-        let subscription = self.subscribe(queue, prefetch).await;
-        *self.1.priorities.lock().last_mut().unwrap() = Some(priority);
-        subscription
     }
 
     async fn reject(&self, rejected: Vec<OutgoingMessage>) -> std::result::Result<(), BrokerError> {
@@ -238,7 +237,7 @@ impl FlakyAppender {
 
 #[async_trait]
 impl Appender for FlakyAppender {
-    async fn append(&self, items: &[Append], permits: ReservedPermits) -> Result<Appended> {
+    async fn append(&self, items: &[Append], permits: ReservedPermits, options: &AppendOptions) -> Result<Appended> {
         self.assert_usable();
         let failure = self.1.next_failure(Op::Append).await;
         if failure == Some(Failure::Before) {
@@ -251,9 +250,17 @@ impl Appender for FlakyAppender {
         if !duration.is_zero() {
             tokio::time::sleep(duration).await;
         }
-        let appended = self.0.append(items, permits).await?;
+        let appended = self.0.append(items, permits, options).await?;
         yield_now().await;
         if failure.is_some() { self.fail(store_error()) } else { Ok(appended) }
+    }
+
+    async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
+        self.0.routings(workspaces).await
+    }
+
+    async fn try_write(&self) -> Result<()> {
+        self.persist().await.map(drop)
     }
 
     async fn persist(&self) -> Result<Option<DiskSync>> {
@@ -290,6 +297,14 @@ impl AppendStore for FlakyStore {
         Ok(*self.1.memory_usage.lock())
     }
 
+    fn append_format(&self) -> u64 {
+        self.0.append_format()
+    }
+
+    async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()> {
+        self.0.count_conditions(counts).await
+    }
+
     fn call_group(&self, partition: Partition) -> u16 {
         partition.0
     }
@@ -324,6 +339,12 @@ impl PermitReservation for FakeReservation {
     fn permits(&self) -> ReservedPermits {
         self.permits
     }
+
+    fn unknown_configs(&self) -> BTreeSet<LaneId> {
+        BTreeSet::new()
+    }
+
+    fn use_configs(&self, _: Vec<(LaneId, Arc<Config>)>) {}
 
     fn use_pre_leases(mut self: Box<Self>, pre_leases: Vec<PreLease>) {
         self.lanes.clear();

@@ -1,17 +1,21 @@
 //! The environment of the router's tests: a broker, a store, injected failures and a record of the results.
 
+use crate::intake_health::IntakeHealth;
+use crate::router::Components;
+use recadero_core::settings::policy::IdConflicts;
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::clock::Clock;
 use recadero_core::credentials::signing::SignedBy;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
+use recadero_core::messaging::rejects::REASON_HEADER;
 use recadero_core::observe::telemetry::{Sink, Telemetry};
-use recadero_core::publisher::{OutgoingMessage, Publisher};
-use recadero_core::rejects::REASON_HEADER;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::lease::{Claim, ClaimRequest, Commit, NextStep, Token};
 use recadero_core::store::records::{AttemptRow, Config, PutResult, Workspace};
@@ -106,9 +110,21 @@ impl RouterFixture {
             store_wait_max: STORE_WAIT_MAX,
             whole_lanes_max: WHOLE_LANES_MAX,
             seed: 1,
+            process: "a process".to_owned(),
+            id_conflicts: IdConflicts::Reject,
+            keeps_unrouted: false,
         };
-        let sink: Arc<dyn Sink> = self.recorder.clone();
-        Router::new(broker, store, self.recorder.clone(), Telemetry::new([sink]), options)
+        let telemetry = Telemetry::new([self.recorder.clone() as Arc<dyn Sink>]);
+        let components = Components {
+            broker,
+            store,
+            ephemeral_store: Arc::new(self.memory.clone()),
+            ready_notifier: self.recorder.clone(),
+            intake_health: Arc::new(IntakeHealth::new(1, telemetry.clone())),
+            clock: Clock::system(),
+            telemetry,
+        };
+        Router::new(options, components)
     }
 
     /// Runs a router until all messages are acknowledged.
@@ -144,7 +160,7 @@ impl RouterFixture {
     pub(super) async fn delivered_to(&self, workspace: &str, endpoint: &str) -> Vec<String> {
         let lane = LaneId { endpoint: EndpointId::trusted(endpoint), ..lane(workspace) };
         let request = ClaimRequest::new(lane, Token(1), None);
-        let claims = self.memory.claim(&[request]).await.unwrap();
+        let claims = self.memory.claim_uncached(&[request]).await.unwrap();
         let Some(Claim::Leased(mut lease)) = claims.into_iter().next() else { return Vec::new() };
         let mut ids = Vec::new();
         loop {

@@ -5,7 +5,7 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::health::outage::Evidence;
 use recadero_core::attempts::health::{FailureScope, Probe};
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::lease::Commit;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use recadero_core::attempts::health::Turn;
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::store::lease::{Commit, CommitResult, LEASE_RENEWAL, NextStep, Token};
 use recadero_core::store::records::{Applied, Attempt, AttemptRow, Consequence};
 

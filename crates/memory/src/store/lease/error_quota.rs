@@ -2,7 +2,7 @@
 
 use recadero_core::attempts::health::FailureScope;
 use recadero_core::attempts::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exceeds};
-use recadero_core::clock::millis;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::{Notice, NoticeKind, WarningReason};
 use recadero_core::settings::policy::QuotaScope;
 

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::audit::{AuditAction, AuditEntry};
 use recadero_core::reporting::notice::Notice;
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX, AuditRow};

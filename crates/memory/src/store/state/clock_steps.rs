@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
 use recadero_core::leases::clock_steps::{
     CLOCK_TOLERANCE_MS, ClockReading, ClockWatch, EXPIRY_SUSPENSION_MS, WaitLimits,
 };
+use recadero_core::process::clock::millis;
 use recadero_core::settings::pace::STEADY_MS_MAX;
 use recadero_core::store::outbox::{NOTICE_LEASE, NOTICE_PAUSE_MAX};
 

@@ -1,9 +1,9 @@
 //! The memory of an endpoint, and how its history is cut. The sizes are a model: about those of the Redis store.
 
-use recadero_core::clock::millis;
 use recadero_core::memory_pressure::behind::Backlog;
 use recadero_core::memory_pressure::history::{HistoryKind, ROWS_FLOOR, failures_after_cut};
 use recadero_core::memory_pressure::report::Footprint;
+use recadero_core::process::clock::millis;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::lease::{POSTPONEMENT_MAX, Pool};
 use recadero_core::store::maintenance::HistoryCut;

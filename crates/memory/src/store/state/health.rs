@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_core::attempts::health::{LaneNumber, Probe, Turn, recovery_ms, resume_ms};
-use recadero_core::clock::millis;
 use recadero_core::ids::LaneId;
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::audit::{ActorKind, AuditAction, AuditEntry};
 use recadero_core::reporting::notice::{DisableReason, EnableReason, NoticeKind};
 use recadero_core::settings::pace::{Pace, Rate};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::clock::HOUR_MS;
+use recadero_core::process::clock::HOUR_MS;
 use recadero_core::store::condition_counts::{ConditionCounts, ConditionHour};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats, STATS_HOURS};
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use recadero_core::credentials::signing::{Secrets, SigningSecret};
 use recadero_core::ids::{EndpointId, WorkspaceId};
-use recadero_core::sha256;
+use recadero_core::security::sha256;
 use recadero_core::store::Result;
 use recadero_core::store::records::{Config, STATS_HOURS};
 use redis::Pipeline;

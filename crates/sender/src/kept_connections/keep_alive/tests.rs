@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use http::HeaderValue;
-use recadero_core::clock::TimeSource;
+use recadero_core::process::clock::TimeSource;
 
 use super::*;
 use crate::kept_connections::connection::{ConnectionState, Usage};

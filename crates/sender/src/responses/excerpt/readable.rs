@@ -1,6 +1,6 @@
 //! Converts the first part of a response's body to readable text.
 //!
-//! Text is decompressed and decoded from its charset. Other data is described by its type and size.
+//! Text is decompressed and decoded as the headers declare. Other data is described by its type and size.
 //!
 //! Recadero does not request compression, but the proxies and caches that send error pages often compress them anyway.
 //! At most [`KEPT_BYTES_MAX`] bytes are processed and at most [`EXCERPT_BYTES_MAX`] are returned, whatever a receiver
@@ -11,7 +11,7 @@
 use std::io::Read;
 
 use encoding_rs::{Encoding, UTF_8};
-use flate2::read::{DeflateDecoder, GzDecoder, ZlibDecoder};
+use flate2::read::{GzDecoder, ZlibDecoder};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName};
 
@@ -66,18 +66,13 @@ impl Format {
         if kept.is_empty() {
             return String::new();
         }
-        let declared = self.coding.as_deref();
-        let plain = match (declared, kept) {
-            (Some("gzip" | "x-gzip"), _) | (None, [0x1f, 0x8b, ..]) => decompress(GzDecoder::new(kept)),
-            // `deflate` means the zlib format, but some servers send raw deflate data.
-            (Some("deflate"), [0x78, ..]) => decompress(ZlibDecoder::new(kept)),
-            (Some("deflate"), _) => decompress(DeflateDecoder::new(kept)),
-            (Some(_), _) => None,
-            (None, _) => Some(kept.to_vec()),
+        let plain = match self.coding.as_deref() {
+            Some("gzip" | "x-gzip") => decompress(GzDecoder::new(kept)),
+            Some("deflate") => decompress(ZlibDecoder::new(kept)),
+            Some(_) => None,
+            None => Some(kept.to_vec()),
         };
-        // Some servers declare an encoding but send plain text.
-        let plain = plain.as_deref().or_else(|| std::str::from_utf8(kept).ok().map(str::as_bytes));
-        let text = plain.filter(|_| !self.is_binary()).and_then(|plain| self.decode(plain));
+        let text = plain.as_deref().filter(|_| !self.is_binary()).and_then(|plain| self.decode(plain));
         text.unwrap_or_else(|| self.describe(plain.is_some(), size))
     }
 
@@ -163,7 +158,7 @@ mod tests {
     use std::io::Write;
 
     use flate2::Compression;
-    use flate2::write::{DeflateEncoder, GzEncoder, ZlibEncoder};
+    use flate2::write::{GzEncoder, ZlibEncoder};
 
     use super::*;
 
@@ -196,14 +191,10 @@ mod tests {
         let expected = text;
         let mut zlib = ZlibEncoder::new(Vec::new(), Compression::default());
         zlib.write_all(text.as_bytes()).unwrap();
-        let mut raw = DeflateEncoder::new(Vec::new(), Compression::default());
-        raw.write_all(text.as_bytes()).unwrap();
         assert_eq!(with_coding("gzip", &gzip(text.as_bytes())), expected);
         assert_eq!(with_coding(" X-GZIP", &gzip(text.as_bytes())), expected);
         assert_eq!(with_coding("deflate", &zlib.finish().unwrap()), expected);
-        assert_eq!(with_coding("deflate", &raw.finish().unwrap()), expected);
-        assert_eq!(with_type("text/html", &gzip(text.as_bytes())), expected, "without the header");
-        assert_eq!(with_coding("gzip", text.as_bytes()), expected, "declared, but not compressed");
+        assert_eq!(with_coding("gzip", text.as_bytes()), format!("gzip, {} bytes", text.len()));
         assert_eq!(with_coding("identity", text.as_bytes()), expected);
         assert_eq!(with_coding("gzip", &gzip(b"")), "");
         let latin = [(CONTENT_ENCODING, "gzip"), (CONTENT_TYPE, "text/html; charset=iso-8859-1")];

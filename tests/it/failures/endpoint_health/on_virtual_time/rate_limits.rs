@@ -3,8 +3,8 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use recadero::store::QueryStore;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::QueryStore;
 
 use super::{DELIVERY_TIME, MINUTE, SECOND, Target, assert_complete_and_in_order};
 use crate::faults::sized;

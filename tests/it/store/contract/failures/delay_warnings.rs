@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, Postponement};
-use recadero::store::records::Config;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::{Claim, Postponement};
+use recadero_core::store::records::Config;
 
 use super::health::fail_with;
 use crate::store::backends::Open;

@@ -1,11 +1,12 @@
 //! The warnings that an endpoint drops events, and that dropped events expire.
 
-use recadero::store::records::ResendFrom;
-use recadero::store::seek::Seek;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::records::ResendFrom;
+use recadero_core::store::seek::Seek;
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, ev, failed, lane, ws};
@@ -58,7 +59,7 @@ async fn there_is_no_warning_of_events_that_were_discarded_or_recovered(open: &O
     let ids = [dropped[0].event.id.clone()];
     fixture.store.resend(&workspace, &endpoint, ResendFrom::Dropped, &ids).await.expect("resend");
     fixture.disable("ep_a").await;
-    assert_eq!(fixture.store.enable(&workspace, &endpoint, true).await.expect("enable"), Some(1));
+    assert_eq!(fixture.store.enable_fully(&workspace, &endpoint, true).await.expect("enable"), Some(1));
     fixture.advance(60 * HOUR);
     assert_eq!(warnings(&fixture).await, []);
 }
@@ -76,7 +77,7 @@ async fn the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once(open
             fixture.publish_for_contact(&format!("{lost}-{number}"), 1).await;
             assert_eq!(warnings(&fixture).await.len(), usize::from(number == 1));
         }
-        fixture.store.enable(&workspace, &endpoint, false).await.expect("enable");
+        fixture.store.enable_fully(&workspace, &endpoint, false).await.expect("enable");
         fixture.commit(&fixture.commit_of(&fixture.lease(&lane("ep_a")).await, Outcome::Delivered)).await;
         fixture.run_maintenance().await;
         let loss = fixture.store.loss(&workspace, &endpoint).await.expect("loss").expect("a count");
@@ -116,7 +117,7 @@ async fn a_disabled_endpoint_warns_once_at_half_of_its_limit_at_the_first_drop_a
     }
     assert_eq!([fixture.store.take_overflowed(), fixture.store.take_overflowed()], [3, 0]);
 
-    fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable");
+    fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable");
     assert_eq!(warnings(&fixture).await, []);
     for number in 1..=4 {
         fixture.publish_for_contact(&format!("second-{number}"), 1).await;

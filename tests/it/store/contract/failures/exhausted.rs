@@ -1,11 +1,12 @@
 //! Events that are held after their last attempt.
 
-use recadero::store::lease::{Claim, Commit, CommitResult, Lease, NextStep};
-use recadero::store::records::{AttemptRow, Config, Unblock};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::EventType;
 use recadero_core::reporting::notice::{DisableReason, NoticeKind};
 use recadero_core::settings::policy::{Policy, Quota};
+use recadero_core::store::lease::{Claim, Commit, CommitResult, Lease, NextStep};
+use recadero_core::store::records::{AttemptRow, Config, Unblock};
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::fixtures::{attempt_row, endpoint_config};
 use crate::store::backends::Open;

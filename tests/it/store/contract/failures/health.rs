@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use recadero::store::append::ReservedPermits;
-use recadero::store::lease::{Claim, Commit, CommitResult, Lease, NextStep, Pool};
-use recadero::store::records::{AttemptRow, Config, Disabled, PutResult};
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::LaneId;
 use recadero_core::reporting::notice::{DisableReason, EnableReason, NoticeKind};
 use recadero_core::settings::policy::{GoneRule, Policy, Quota};
+use recadero_core::store::append::ReservedPermits;
+use recadero_core::store::lease::{Claim, Commit, CommitResult, Lease, NextStep, Pool};
+use recadero_core::store::records::{AttemptRow, Config, Disabled, PutResult};
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero::store::lease::{CommitResult, NextStep};
+use recadero_core::store::lease::{CommitResult, NextStep};
 
 use super::health::{due, expect_wait, fail_with, fixture_with_lanes, hold, nth};
 use crate::store::backends::Open;

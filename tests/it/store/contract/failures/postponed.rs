@@ -1,8 +1,9 @@
 //! Lanes that wait because of an egress outage.
 
-use recadero::store::lease::{Claim, Lease, Pool, Postponement};
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::{Claim, Lease, Pool, Postponement};
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{SECOND, StoreFixture, ep, lane, ws};
@@ -56,7 +57,7 @@ async fn a_postponed_lane_waits_until_it_is_given_back_or_its_wait_runs_out(open
     fixture.advance(SECOND);
     let second = fixture.lease(&first.lane).await;
     assert_eq!([postpone(&fixture, &first).await, postpone(&fixture, &second).await], [false, true]);
-    fixture.store.give_back(&second.lane, second.token).await.expect("give_back");
+    fixture.store.give_back_one(&second.lane, second.token).await.expect("give_back");
     assert!(!postpone(&fixture, &second).await, "an extension that arrives late changes nothing");
     let third = fixture.lease(&first.lane).await;
     assert_eq!((third.event.id.as_str(), third.attempt, fixture.quota_used().await), ("1", 1, 0));
@@ -103,6 +104,6 @@ async fn the_speed_of_a_postponed_endpoint_is_not_measured(open: &Open) {
     };
     fixture.advance(10 * SECOND);
     assert!(!is_measured().await);
-    fixture.store.give_back(&lease.lane, lease.token).await.expect("give_back");
+    fixture.store.give_back_one(&lease.lane, lease.token).await.expect("give_back");
     assert!(is_measured().await);
 }

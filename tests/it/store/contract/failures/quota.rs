@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, Commit, NextStep, Pool};
-use recadero::store::records::Disabled;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::{DisableReason, NoticeKind};
 use recadero_core::settings::policy::{Policy, Quota, QuotaScope};
+use recadero_core::store::lease::{Claim, Commit, NextStep, Pool};
+use recadero_core::store::records::Disabled;
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;

@@ -1,13 +1,16 @@
 //! Dropped events that are put back at their places.
 
-use recadero::store::history::EventState;
-use recadero::store::lease::Commit;
-use recadero::store::records::{Config, DroppedSummary, ResendFrom, Unblock};
-use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep, Restored, count_restorable, restore};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::settings::policy::{Limits, Policy};
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::history::EventState;
+use recadero_core::store::lease::Commit;
+use recadero_core::store::records::{Config, DroppedSummary, ResendFrom, Unblock};
+use recadero_core::store::restore::{
+    RestoreProgress, RestoreRequest, RestoreStep, Restored, count_restorable, restore,
+};
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::{Open, open_redis};

@@ -1,8 +1,9 @@
 //! Events that keep a lane waiting: retrying them now, and skipping them.
 
-use recadero::store::lease::{Claim, Pool};
-use recadero::store::records::Unblock;
-use recadero::store::seek::Seek;
+use recadero_core::store::lease::{Claim, Pool};
+use recadero_core::store::records::Unblock;
+use recadero_core::store::seek::Seek;
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{SECOND, StoreFixture, ep, ev, lane, lane_of, ws};
@@ -38,7 +39,7 @@ async fn a_retry_can_be_brought_forward(open: &Open) {
     let lease = fixture.lease(&lane("ep_a")).await;
     assert_eq!((lease.event.id.as_str(), lease.attempt), ("1", 2));
     // It is still early after the lease was given back.
-    fixture.store.give_back(&lease.lane, lease.token).await.expect("give_back");
+    fixture.store.give_back_one(&lease.lane, lease.token).await.expect("give_back");
     let lease = fixture.lease(&lane("ep_a")).await;
     assert_eq!(fixture.deliver_from(lease).await, ["1"]);
     assert_eq!(fixture.deliver_all().await, ["2"]);

@@ -1,8 +1,10 @@
 //! Appending events: order, duplicates and routing versions.
 
-use recadero::store::append::{Append, AppendOutcome, ReservedPermits};
-use recadero::store::lease::Pool;
 use recadero_core::ids::LaneId;
+use recadero_core::store::append::{Append, AppendOutcome, ReservedPermits};
+use recadero_core::store::lease::Pool;
+use recadero_core::store::short_forms::ShortAppend;
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;
@@ -292,7 +294,7 @@ async fn persist_waits_for_appended_events(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     let appender = fixture.store.open_appender().await.expect("appender");
     let event = fixture.event("w", "1", None).await;
-    appender.append(&[event], ReservedPermits::NONE).await.expect("append");
+    appender.append_plainly(&[event], ReservedPermits::NONE).await.expect("append");
     appender.persist().await.expect("persist");
     assert_eq!(fixture.deliver_all().await, ["1"]);
 }

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use recadero::store::lease::{Commit, Lease, NextStep, Pool};
-use recadero::store::records::{Attempt, AttemptRow};
-use recadero::webhook::batch::Batch;
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits, CEILING_MS};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::ContactHash;
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::lease::{Commit, Lease, NextStep, Pool};
+use recadero_core::store::records::{Attempt, AttemptRow};
+use recadero_core::webhook::batch::Batch;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{LEASE, StoreFixture, ep, erase_contact, expect_next, failed, lane, ws};

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use recadero::store::append::AppendOutcome;
-use recadero::store::lease::{Claim, Pool};
-use recadero::store::records::Config;
 use recadero_core::reporting::notice::{DropReason, NoticeKind};
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::{Limits, Policy, Quota};
+use recadero_core::store::append::AppendOutcome;
+use recadero_core::store::lease::{Claim, Pool};
+use recadero_core::store::records::Config;
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;

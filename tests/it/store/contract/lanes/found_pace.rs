@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, Lease, NextStep};
-use recadero::store::records::{Config, PutResult};
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::{Claim, Lease, NextStep};
+use recadero_core::store::records::{Config, PutResult};
 
 use super::pace::attempts_per_second;
 use crate::store::backends::Open;

@@ -1,10 +1,11 @@
 //! Changes of `lanes`: each starts a new lane generation, and the order per contact is kept.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, Lease, NextStep, Pool};
-use recadero::store::records::{LANE_GENERATIONS_MAX, PutResult};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::{Claim, Lease, NextStep, Pool};
+use recadero_core::store::records::{LANE_GENERATIONS_MAX, PutResult};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{LEASE, MINUTE, StoreFixture, ep, ev, expect_next, lane_of, ws};

@@ -1,9 +1,10 @@
 //! Claims: due lanes, the duration of leases, tokens, and giving leases back.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, ClaimRequest, LEASE_RENEWAL, Lease, NextStep, Pool, Token};
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::lease::{Claim, ClaimRequest, LEASE_RENEWAL, Lease, NextStep, Pool, Token};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{LEASE, SECOND, StoreFixture, expect_leased, expect_next, lane, lane_of, ws};
@@ -91,7 +92,7 @@ async fn a_claim_that_may_not_take_over_gets_only_lanes_without_a_holder(open: &
     fixture.publish(&["1"]).await;
     let claim = async |token| {
         let request = ClaimRequest { lane: lane("ep_a"), token, config: None, takeover_until_ms: 0 };
-        fixture.store.claim(&[request]).await.expect("claim").remove(0)
+        fixture.store.claim_uncached(&[request]).await.expect("claim").remove(0)
     };
     let lease = expect_leased(claim(Token(1)).await);
     fixture.advance(LEASE);
@@ -110,7 +111,7 @@ async fn a_claim_takes_over_only_a_lease_that_had_ended_by_the_time_that_it_name
     assert_eq!(ended_ms, fixture.now_ms() - 1_000);
     let claim = async |takeover_until_ms| {
         let request = ClaimRequest { lane: lane("ep_a"), token: fixture.token(), config: None, takeover_until_ms };
-        fixture.store.claim(&[request]).await.expect("claim").remove(0)
+        fixture.store.claim_uncached(&[request]).await.expect("claim").remove(0)
     };
     assert!(matches!(claim(ended_ms - 1).await, Claim::Unavailable));
     assert_eq!(expect_leased(claim(ended_ms).await).seq, first.seq);
@@ -153,7 +154,7 @@ async fn the_results_of_a_claim_are_in_the_order_of_its_requests(open: &Open) {
     fixture.publish(&["1"]).await;
     fixture.disable("ep_b").await;
     let requests = ["ep_b", "ep_none", "ep_a"].map(|endpoint| ClaimRequest::new(lane(endpoint), fixture.token(), None));
-    let claims = fixture.store.claim(&requests).await.expect("claim");
+    let claims = fixture.store.claim_uncached(&requests).await.expect("claim");
     assert!(matches!(&claims[..], [Claim::Held, Claim::Unavailable, Claim::Leased(_)]), "{claims:?}");
 }
 
@@ -196,7 +197,7 @@ async fn a_lane_that_is_given_back_is_ready_at_once_with_the_same_event(open: &O
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     fixture.publish(&["1", "2"]).await;
     let lease = fixture.lease(&lane("ep_a")).await;
-    fixture.store.give_back(&lane("ep_a"), lease.token).await.expect("give_back");
+    fixture.store.give_back_one(&lane("ep_a"), lease.token).await.expect("give_back");
     assert_eq!(fixture.due(Pool::Healthy).await, [lane("ep_a")]);
     assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Lost));
     let again = fixture.lease(&lane("ep_a")).await;
@@ -207,8 +208,8 @@ async fn only_the_token_that_holds_the_lease_can_give_it_back(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     fixture.publish(&["1"]).await;
     fixture.lease(&lane("ep_a")).await;
-    fixture.store.give_back(&lane("ep_a"), Token(999)).await.expect("give_back");
-    fixture.store.give_back(&lane("ep_none"), Token(999)).await.expect("give_back");
+    fixture.store.give_back_one(&lane("ep_a"), Token(999)).await.expect("give_back");
+    fixture.store.give_back_one(&lane("ep_none"), Token(999)).await.expect("give_back");
     assert_eq!(fixture.due(Pool::Healthy).await, []);
     assert_eq!(fixture.store.routing(&ws("w")).await.expect("routing").routes.len(), 1);
 }

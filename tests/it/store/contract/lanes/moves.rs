@@ -1,14 +1,15 @@
 //! A change of `lanes` applies to the events that already wait: they move to the newest lanes.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::collections::BTreeMap;
 
-use recadero::store::lease::{Commit, NextStep, Pool};
-use recadero::store::records::{LANE_GENERATIONS_MAX, PutResult, ResendFrom};
-use recadero::store::restore::restore;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::{ContactHash, LaneId};
+use recadero_core::store::lease::{Commit, NextStep, Pool};
 use recadero_core::store::moves::{MoveProgress, MoveStep};
+use recadero_core::store::records::{LANE_GENERATIONS_MAX, PutResult, ResendFrom};
+use recadero_core::store::restore::restore;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{MINUTE, StoreFixture, ep, erase_contact, ev, failed, lane_of, ws};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, Commit, CommitResult, NextStep, Pool, Token};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::lease::{Claim, Commit, CommitResult, NextStep, Pool, Token};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{LEASE, SECOND, StoreFixture, ep, expect_next, failed, lane, lane_of, ws};

@@ -1,15 +1,16 @@
 //! Pace: the configured rate of an endpoint, and the gentle start after it was enabled.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
-use recadero::store::append::ReservedPermits;
-use recadero::store::lease::{Claim, CommitResult, NextStep, Pool};
-use recadero::store::records::{Config, PutResult, Workspace};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::LaneId;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::append::ReservedPermits;
+use recadero_core::store::lease::{Claim, CommitResult, NextStep, Pool};
+use recadero_core::store::records::{Config, PutResult, Workspace};
 
 use crate::fixtures::workspace_on;
 use crate::store::backends::Open;

@@ -1,7 +1,8 @@
 //! Events that are appended in several parts.
 
-use recadero::store::append::AppendOutcome::{Duplicate, Outdated, Partial, Stored, Unmatched};
-use recadero::store::append::{Append, Part};
+use recadero_core::store::append::AppendOutcome::{Duplicate, Outdated, Partial, Stored, Unmatched};
+use recadero_core::store::append::{Append, Part};
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{StoreFixture, ep, lane};
@@ -83,7 +84,7 @@ async fn the_final_part_has_the_body_after_the_lanes_of_the_first_were_emptied(o
     fixture.append(&first).await;
     for endpoint in &ENDPOINTS[..2] {
         fixture.disable(endpoint).await;
-        let discarded = fixture.store.enable(&first[0].workspace, &ep(endpoint), true).await.expect("enable");
+        let discarded = fixture.store.enable_fully(&first[0].workspace, &ep(endpoint), true).await.expect("enable");
         assert_eq!(discarded, Some(1));
     }
     fixture.append(&last).await;

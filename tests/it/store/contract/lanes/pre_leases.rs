@@ -1,12 +1,13 @@
 //! Pre-leases: the leases that an append takes with reserved permits.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::sync::Arc;
 
-use recadero::store::append::{Append, AppendOutcome, Appended, ReservedPermits};
-use recadero::store::lease::{Claim, Commit, Lease, NextStep, Pool};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::{Append, AppendOutcome, Appended, ReservedPermits};
+use recadero_core::store::lease::{Claim, Commit, Lease, NextStep, Pool};
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;
@@ -154,7 +155,7 @@ async fn a_repeated_append_does_not_lease_the_lanes_again(open: &Open) {
 async fn pre_leases_can_be_given_back(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     let pre_lease = append(&fixture, &["1"], 1).await.pre_leases.remove(0);
-    fixture.store.give_back(&pre_lease.lane, pre_lease.token).await.expect("give_back");
+    fixture.store.give_back_one(&pre_lease.lane, pre_lease.token).await.expect("give_back");
     assert_eq!(fixture.due(Pool::Healthy).await, [lane("ep_a")]);
     assert_eq!(fixture.deliver_all().await, ["1"]);
 }

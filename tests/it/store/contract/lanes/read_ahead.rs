@@ -1,12 +1,13 @@
 //! A worker gets the events of a lane in order, whatever the store has read ahead and how the lane has changed since.
 
-use recadero::store::append::Append;
-use recadero::store::lease::{Commit, Lease, NextStep};
-use recadero::store::records::{Config, PutResult, ResendFrom};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{EventType, LaneId};
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::append::Append;
+use recadero_core::store::lease::{Commit, Lease, NextStep};
+use recadero_core::store::records::{Config, PutResult, ResendFrom};
+use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{LEASE, StoreFixture, ep, ev, expect_next, lane, ws};
@@ -109,7 +110,7 @@ async fn events_dropped_by_the_limits_are_skipped(open: &Open) {
 async fn discarded_events_are_skipped(open: &Open) {
     let (fixture, lease) = fixture_with_lease(open).await;
     fixture.disable("ep_a").await;
-    let discarded = fixture.store.enable(&ws("w"), &ep("ep_a"), true).await.expect("enable");
+    let discarded = fixture.store.enable_fully(&ws("w"), &ep("ep_a"), true).await.expect("enable");
     assert_eq!(discarded, Some(EVENTS as u64 - 4));
     fixture.publish(&["new-1", "new-2"]).await;
     assert_eq!(fixture.deliver_from(lease).await, ["4", "new-1", "new-2"]);
@@ -145,7 +146,7 @@ async fn an_earlier_holder_gets_the_current_events_when_it_claims_the_lane_again
     fixture.advance(LEASE);
     let other = fixture.lease(&lane("ep_a")).await;
     let other = deliver_some(&fixture, other, 5).await;
-    fixture.store.give_back(&other.lane, other.token).await.expect("give_back");
+    fixture.store.give_back_one(&other.lane, other.token).await.expect("give_back");
     let lease = Lease { read_ahead: lost.read_ahead, ..fixture.lease(&lane("ep_a")).await };
     assert_eq!(fixture.deliver_from(lease).await, names(9, EVENTS));
 }

@@ -1,13 +1,14 @@
 //! Calls with workspaces of several partitions. `call_group` says which partitions can share a call.
 
+use recadero_core::store::short_forms::ShortForms;
 use std::collections::BTreeSet;
 
-use recadero::store::append::{AppendOutcome, ReservedPermits};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextStep, Pool};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::{LaneId, WorkspaceId};
+use recadero_core::store::append::{AppendOutcome, ReservedPermits};
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextStep, Pool};
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::{ALL_PARTITIONS, Open};
@@ -56,7 +57,7 @@ fn lanes(workspaces: &[WorkspaceId]) -> Vec<LaneId> {
 async fn claim(fixture: &StoreFixture, lanes: Vec<LaneId>) -> Vec<Claim> {
     let request = |lane| ClaimRequest::new(lane, fixture.token(), None);
     let requests: Vec<ClaimRequest> = lanes.into_iter().map(request).collect();
-    fixture.store.claim(&requests).await.expect("claim")
+    fixture.store.claim_uncached(&requests).await.expect("claim")
 }
 
 async fn on_a_single_server_all_partitions_share_calls(open: &Open) {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use recadero::store::lease::{Claim, Commit, Lease, NextStep, Pool};
-use recadero::store::records::{Attempt, Config, PutResult, ResendFrom};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::EventType;
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::lease::{Claim, Commit, Lease, NextStep, Pool};
+use recadero_core::store::records::{Attempt, Config, PutResult, ResendFrom};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, ev, expect_next, failed, lane, ws};

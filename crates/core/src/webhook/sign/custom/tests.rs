@@ -6,7 +6,7 @@ use super::*;
 use crate::ids::{EventId, EventType};
 use crate::webhook::custom_headers::CustomHeaders;
 use crate::webhook::headers::build;
-use crate::webhook::sign::{Context, Diagnosis, KeyPart, Mistake, TOLERANCE, Verdict, diagnose_with};
+use crate::webhook::sign::{Context, Diagnosis, KeyPart, Mistake, TOLERANCE, Verdict};
 
 const AT: Duration = Duration::from_secs(1_700_000_000);
 /// The text of the second test case of RFC 2202 and RFC 4231, whose key is `Jefe`.
@@ -50,7 +50,7 @@ fn diagnose(signature: &CustomSignature, headers: &HeaderMap, body: &str, now: D
     let (signing, expired) = (secrets(&["whsec_AAAA", "whsec_BBBB"]), secrets(&["whsec_CCCC"]));
     let context =
         Context { signing: &signing, expired: &expired, others: &[], sent_body: None, now, tolerance: TOLERANCE };
-    diagnose_with(Some(signature), headers, body.as_bytes(), &context)
+    crate::webhook::sign::diagnose(Some(signature), headers, body.as_bytes(), &context)
 }
 
 fn verdict(signature: &CustomSignature, headers: &HeaderMap, body: &str) -> Verdict {

@@ -35,7 +35,7 @@ impl Known {
     }
 
     fn diagnose(&self, headers: &HeaderMap, body: &str) -> Diagnosis {
-        diagnose(headers, body.as_bytes(), &self.context(None))
+        diagnose(None, headers, body.as_bytes(), &self.context(None))
     }
 }
 
@@ -157,7 +157,7 @@ fn a_missing_header_and_a_wrong_time_are_recognised() {
     let diagnosis = known.diagnose(&HeaderMap::new(), BODY);
     let missing = [WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE].map(|name| Err(Mistake::MissingHeader(name)));
     assert_eq!([diagnosis.standard, diagnosis.body], missing);
-    let at = |now| diagnose(&right, BODY.as_bytes(), &Context { now, ..known.context(None) }).standard;
+    let at = |now| diagnose(None, &right, BODY.as_bytes(), &Context { now, ..known.context(None) }).standard;
     let second = Duration::from_secs(1);
     assert_eq!((at(NOW + TOLERANCE), at(NOW - TOLERANCE)), (Ok(vec![0]), Ok(vec![0])));
     assert_eq!(at(NOW + TOLERANCE + second), Err(Mistake::OutsideTolerance { age_seconds: 301 }));
@@ -191,7 +191,7 @@ fn a_body_that_was_parsed_and_written_again_is_recognised_on_either_side() {
         let expected = Err(Mistake::Reserialized { by: Some(writer) });
         assert_both(&known.diagnose(&received, BODY), &expected);
         // The order of sorted keys cannot be restored, but the sent body shows it.
-        let diagnosis = diagnose(&sent, copy.as_bytes(), &known.context(Some(BODY.as_bytes())));
+        let diagnosis = diagnose(None, &sent, copy.as_bytes(), &known.context(Some(BODY.as_bytes())));
         assert_both(&diagnosis, &expected);
     }
     let indented = "{\n  \"a\": [\n    1\n  ]\n}";
@@ -211,7 +211,7 @@ fn the_sent_body_shows_what_was_changed() {
         ("", Mistake::BodyChanged { at: 0 }),
     ] {
         let context = known.context(Some(sent.as_bytes()));
-        let diagnosis = diagnose(&headers(&secret(1), sent), received.as_bytes(), &context);
+        let diagnosis = diagnose(None, &headers(&secret(1), sent), received.as_bytes(), &context);
         assert_both(&diagnosis, &Err(expected));
     }
 }
@@ -259,7 +259,7 @@ proptest! {
         let received = if is_changed { received } else { sent.clone() };
         let headers = headers(&secret(signer), &sent);
         let now = NOW + Duration::from_secs(age);
-        let diagnosis = diagnose(&headers, received.as_bytes(), &Context { now, ..known.context(None) });
+        let diagnosis = diagnose(None, &headers, received.as_bytes(), &Context { now, ..known.context(None) });
         let is_known = signer == 1 || signer == 2;
         prop_assert_eq!(diagnosis.body.is_ok(), is_known && sent == received);
         prop_assert_eq!(diagnosis.standard.is_ok(), is_known && sent == received && age <= TOLERANCE.as_secs());
@@ -271,7 +271,7 @@ proptest! {
     ) {
         let mut headers = with_signatures(&standard, &body_signature);
         headers.insert(WEBHOOK_TIMESTAMP, HeaderValue::from_str(&timestamp).unwrap());
-        let diagnosis = diagnose(&headers, &body, &Known::new().context(Some(b"{}")));
+        let diagnosis = diagnose(None, &headers, &body, &Known::new().context(Some(b"{}")));
         prop_assert!(diagnosis.standard.is_err() && diagnosis.body.is_err());
     }
 }
