@@ -60,12 +60,21 @@ struct Trail<'q> {
     open: BTreeSet<u64>,
     /// Whether an earlier format may have left a copy unrecorded.
     may_lack_copies: bool,
+    /// The position of the first file that is not read. An event can be delivered twice, and what lies behind that file may
+    /// be the second time.
+    read_below: Option<u64>,
 }
 
 impl<'q> Trail<'q> {
     fn new(queued: &'q Queued) -> Self {
-        let mut trail =
-            Self { queued, facts: Vec::new(), unread: BTreeSet::new(), open: BTreeSet::new(), may_lack_copies: false };
+        let mut trail = Self {
+            queued,
+            facts: Vec::new(),
+            unread: BTreeSet::new(),
+            open: BTreeSet::new(),
+            may_lack_copies: false,
+            read_below: None,
+        };
         trail.follow(queued.seq, queued.at_ms);
         trail
     }
@@ -81,8 +90,12 @@ impl<'q> Trail<'q> {
 
     fn add(&mut self, entry: &Entry) -> Result<()> {
         let end = entry.end()?;
+        let position = position_of(&entry.key);
         // After the store has lost writes, another event can have got the number.
-        if end.id != self.queued.id || position_of(&entry.key) < self.queued.position {
+        if end.id != self.queued.id || position < self.queued.position {
+            return Ok(());
+        }
+        if self.read_below.is_some_and(|below| position >= below) {
             return Ok(());
         }
         if end.seq != entry.number() {
@@ -155,6 +168,9 @@ async fn trails<'q>(view: &View<'_>, queued: &'q [Queued]) -> Result<Vec<Trail<'
         let positions: BTreeSet<u64> =
             trails.iter().filter(|trail| !trail.unread.is_empty()).map(|trail| trail.queued.position).collect();
         let near = view.near(&positions, further_files);
+        for trail in &mut trails {
+            trail.read_below = view.first_left_out(&near, trail.queued.position);
+        }
         read_ends(&near, &mut trails, |queued| queued.at_ms..queued.at_ms + NEARBY_MS).await?;
         for trail in trails.iter_mut().filter(|trail| !trail.is_whole(revised_ms)) {
             *trail = Trail::new(trail.queued);

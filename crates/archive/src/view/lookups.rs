@@ -60,6 +60,14 @@ impl View<'_> {
         Self { files: files.into(), ..self.clone() }
     }
 
+    /// Where the first file behind a position begins that a [`near`](Self::near) view lacks.
+    pub fn first_left_out(&self, near: &Self, position: u64) -> Option<u64> {
+        let is_behind = |start: &u64| *start > position;
+        let mut kept = near.files.iter().map(|file| *file.label.positions.start()).filter(is_behind);
+        let mut all = self.files.iter().map(|file| *file.label.positions.start()).filter(is_behind);
+        all.find(|start| kept.next() != Some(*start))
+    }
+
     /// A view of the tail, and of the files that may queue an earlier event.
     pub fn revisions(&self) -> Self {
         Self { files: self.files.iter().filter(|file| !file.label.is_plain).cloned().collect(), ..self.clone() }
