@@ -135,7 +135,10 @@ async fn a_response_that_the_client_does_not_read_ends_the_connection() {
         client.write_all(GET).await.unwrap();
         tokio::time::sleep(wait).await;
         let mut response = vec![0; RESPONSE_BYTES];
+        // A paused clock jumps ahead whenever both ends wait for the socket.
+        tokio::time::resume();
         let read = client.read_exact(&mut response).await;
+        tokio::time::pause();
         assert_eq!(read.is_ok(), is_complete, "{wait:?}");
     }
 }

@@ -81,6 +81,17 @@ impl Ledger {
         }
     }
 
+    /// Waits until all events have arrived, for as long as that makes progress. For traffic that is almost as fast as its
+    /// lanes, whose backlog depends on the speed of the machine.
+    pub async fn wait_while_events_arrive(&self, receiver: &Receiver) {
+        let mut missing = self.missing(receiver).len();
+        while missing > 0 {
+            let fewer = async || self.missing(receiver).len() <= missing.saturating_sub(500);
+            crate::rig::until(&format!("500 more of {missing} missing events arrive"), super::TIMEOUT, fewer).await;
+            missing = self.missing(receiver).len();
+        }
+    }
+
     /// The events that have not arrived.
     pub fn missing(&self, receiver: &Receiver) -> Vec<ConfirmedEvent> {
         let requests = receiver.requests();

@@ -6,6 +6,7 @@ pub mod bounds;
 mod long_outage;
 
 use std::ops::Range;
+use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
@@ -29,6 +30,8 @@ const WAITING: usize = 200;
 const EVENT_BYTES: usize = 8 << 10;
 /// So many of them are published before the next ones wait for their delivery. Their backlog never fills Redis.
 const EVENTS_AT_ONCE: usize = 50;
+/// Events of the size of Redis's memory take at least this long to arrive.
+const FILL_TIME_MIN: Duration = Duration::from_secs(3);
 
 /// Publishes events of this size. Their numbers select the tenant, and are their ids.
 pub async fn publish(publisher: &Publisher, tenants: Range<usize>, numbers: Range<usize>, bytes: usize) {
@@ -73,7 +76,12 @@ async fn deliver_beside_a_backlog(
     let publisher = Publisher::connect(rabbit.url()).await;
     publish(&publisher, 0..1, 0..WAITING, 800).await;
 
+    // A process looks at the memory four times a second. No real Redis is so small that it fills up between two looks.
+    let share_of_memory = (EVENTS_AT_ONCE * EVENT_BYTES) as f64 / bounds::figure(servers[0], "maxmemory").await;
+    let mut pace = tokio::time::interval(FILL_TIME_MIN.mul_f64(share_of_memory));
+    pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     for first in (0..events).step_by(EVENTS_AT_ONCE) {
+        pace.tick().await;
         publish(&publisher, 1..endpoints + 1, first..first + EVENTS_AT_ONCE, EVENT_BYTES).await;
         healthy.wait_for(first + EVENTS_AT_ONCE, TIMEOUT).await;
     }

@@ -250,7 +250,7 @@ async fn with_backlog(redis_url: &str, failovers: usize, fail_over: impl AsyncFn
     }
     ledger.0.extend(traffic.stop().await.0);
     receiver.respond_with(|_| Response::ok());
-    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    ledger.wait_while_events_arrive(&receiver).await;
     let findings = ledger.verify(&receiver, &lanes);
     let lost_writes = metric(&process, "store_setbacks_total", "").await as u64;
     findings.report(&[("failovers", failovers.into()), ("lost writes", lost_writes.into())]);

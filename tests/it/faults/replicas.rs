@@ -110,6 +110,9 @@ async fn a_dead_replica_of_a_cluster_is_given_up_when_the_primaries_agree() {
     let process = Installation::durable(&cluster.urls(), rabbit.url()).serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let number = RedisCluster::initial_primary(cluster.slot(&key(0, "partition")).await);
+    // A process misses only a replica that it has seen, which it has once a write is confirmed.
+    publish(&rabbit, "before", &mut ledger).await;
+    until_acknowledged(&process, &ledger).await;
     cluster.replicas[number].kill();
     publish(&rabbit, "e", &mut ledger).await;
     until_acknowledged(&process, &ledger).await;

@@ -7,6 +7,7 @@ mod archive;
 mod moves;
 mod replays;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -35,15 +36,9 @@ async fn stored_format(redis: &Redis) -> u64 {
     redis::from_redis_value(redis.cli(&["HGET", "recadero:meta", "schema"]).await).unwrap()
 }
 
-/// Waits until all events have arrived. Events are published almost as fast as a lane delivers them, so the backlog that
-/// builds up while killed processes have the leases can take longer than [`TIMEOUT`].
-async fn wait_while_events_arrive(ledger: &Ledger, receiver: &Receiver) {
-    let mut missing = ledger.missing(receiver).len();
-    while missing > 0 {
-        let fewer = async || ledger.missing(receiver).len() <= missing.saturating_sub(500);
-        until(&format!("500 more of {missing} missing events arrive"), TIMEOUT, fewer).await;
-        missing = ledger.missing(receiver).len();
-    }
+/// It does not matter which process delivers them, because hashing can give one of them all workspaces.
+async fn until_more_are_delivered(receiver: &Receiver, events: usize) {
+    receiver.wait_for(receiver.count() + events, TIMEOUT).await;
 }
 
 /// The number of scripts that Redis has cached.
@@ -74,7 +69,7 @@ async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order(
         Some(new) => Process::serve_with_program(&new, &installation.variables()).await,
         None => other.serve().await,
     };
-    until("the new release delivers events", TIMEOUT, async || delivered(&new).await >= 200.0).await;
+    until_more_are_delivered(&receiver, 400).await;
     let of_both = scripts(&redis).await;
 
     // Kills a random process at a random time, so every run is different.
@@ -88,7 +83,7 @@ async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order(
     }
 
     let ledger = traffic.stop().await;
-    wait_while_events_arrive(&ledger, &receiver).await;
+    ledger.wait_while_events_arrive(&receiver).await;
     until_idle(&processes[1], LANES.len()).await;
     let findings = ledger.verify(&receiver, &LANES);
     findings.report(&[("kills", kills.into()), ("scripts of one", of_one.into()), ("scripts of both", of_both.into())]);
@@ -125,6 +120,7 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
     let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(200), ..TrafficPlan::endless(LANES.len()) });
 
     // The upgrade, the rollback and the upgrade again. A process is started before the oldest one is stopped.
+    let mut delivered_by = BTreeMap::new();
     for (step, program) in [&new, &new, &old, &old, &new, &new].into_iter().enumerate() {
         processes.push(Process::serve_with_program(program, &variables).await);
         if old_format < FORMAT_NEWEST {
@@ -133,18 +129,18 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
         }
         assert_eq!(processes.remove(0).term(TIMEOUT).await, 0);
         change_and_read(&processes[1], &processes[0], step).await;
-        until("the new process delivers events", TIMEOUT, async || delivered(&processes[1]).await >= 200.0).await;
+        until_more_are_delivered(&receiver, 400).await;
+        *delivered_by.entry(program).or_default() += delivered(&processes[1]).await;
         assert_eq!(stored_format(&redis).await, old_format);
     }
+    assert!(delivered_by.values().all(|events: &f64| *events > 0.0), "{delivered_by:?}");
     let (status, output) = run(&["migrate"], &variables).await;
     assert_eq!((status, stored_format(&redis).await), (0, FORMAT_NEWEST), "{output}");
-    let before = receiver.requests().len();
     change_and_read(&processes[1], &processes[0], 6).await;
-    until("events are delivered in the newest format", TIMEOUT, async || receiver.requests().len() >= before + 1_000)
-        .await;
+    until_more_are_delivered(&receiver, 1_000).await;
 
     let ledger = traffic.stop().await;
-    wait_while_events_arrive(&ledger, &receiver).await;
+    ledger.wait_while_events_arrive(&receiver).await;
     until_idle(&processes[1], LANES.len()).await;
     let findings = ledger.verify(&receiver, &LANES);
     println!("{findings}");

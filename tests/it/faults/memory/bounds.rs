@@ -295,7 +295,7 @@ async fn single_events_for_a_full_backlog_cost_little_more_than_below_its_limit(
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn one_request_hands_over_near_the_end_of_a_long_backlog() {
+async fn a_handover_near_the_end_of_a_long_backlog_continues_until_it_is_done() {
     let (servers, receiver) = (Servers::start(0).await, Receiver::ok().await);
     let installation = servers.installation().with("RECADERO_PARTITIONS", &PARTITIONS);
     let installation = installation.with("RECADERO_BACKLOG_MAX_EVENTS", "1000000");
@@ -305,9 +305,18 @@ async fn one_request_hands_over_near_the_end_of_a_long_backlog() {
     append_directly(&servers.redis, events).await;
     let after = json!({"after": (events - 3).to_string()});
     let started = Instant::now();
-    let (status, body) = process.api("POST", &format!("{path}/enable"), Some(&after)).await;
-    report(&[("events", events.into()), ("request", format_duration(started.elapsed()))]);
-    assert_eq!((status, &body["removed"]), (200, &json!(events - 2)), "{body}");
+    // How many requests it takes depends on the machine.
+    let mut requests = 0;
+    loop {
+        let (status, body) = process.api("POST", &format!("{path}/enable"), Some(&after)).await;
+        requests += 1;
+        if status == 200 {
+            assert!(requests > 1 || body["removed"] == events - 2, "{body}");
+            break;
+        }
+        assert!(status == 503 && body["code"] == "timed_out" && requests < 20, "request {requests}: {body}");
+    }
+    report(&[("events", events.into()), ("requests", requests.into()), ("time", format_duration(started.elapsed()))]);
     assert_eq!(received(&receiver, 0, events - 1).await, [events - 2, events - 1]);
 }
 
