@@ -8,7 +8,8 @@ from surface import Schemas, from_text, surface
 PREVIOUS = from_text(read("tests/releases/surface.txt"))
 # What this release removes, in the form of a line of surface.txt, and words of its step in the changelog.
 EXCEPTIONS = {
-    "recadero bench: --store-format": "`recadero bench --store-format`",
+    "recadero bench: --store-format": "pass `--store-format` to `recadero bench`",
+    "openapi input Rotate: other-fields": "send unknown fields to `rotate-secret`",
 }
 
 
