@@ -17,6 +17,8 @@ use http::{HeaderMap, HeaderName};
 
 use super::{EXCERPT_BYTES_MAX, clean_lines};
 
+const COMPRESSIONS: [&str; 5] = ["gzip", "deflate", "br", "zstd", "compress"];
+
 /// How many bytes of a body are kept for the excerpt. Enough for [`EXCERPT_BYTES_MAX`] of text when compressed, with
 /// its tables.
 pub const KEPT_BYTES_MAX: usize = 4 * 1024;
@@ -57,7 +59,9 @@ impl Format {
             let is_charset = key.trim().eq_ignore_ascii_case("charset");
             is_charset.then(|| Encoding::for_label_no_replacement(value.trim().trim_matches('"').as_bytes()))?
         });
-        let coding = text(CONTENT_ENCODING).and_then(normalise_name).filter(|coding| coding != "identity");
+        // Some servers write a charset or `none` there.
+        let is_compression = |coding: &String| COMPRESSIONS.iter().any(|name| coding.contains(name));
+        let coding = text(CONTENT_ENCODING).and_then(normalise_name).filter(is_compression);
         Self { coding, media_type, charset }
     }
 
@@ -195,7 +199,9 @@ mod tests {
         assert_eq!(with_coding(" X-GZIP", &gzip(text.as_bytes())), expected);
         assert_eq!(with_coding("deflate", &zlib.finish().unwrap()), expected);
         assert_eq!(with_coding("gzip", text.as_bytes()), format!("gzip, {} bytes", text.len()));
-        assert_eq!(with_coding("identity", text.as_bytes()), expected);
+        for no_compression in ["identity", "none", "UTF-8"] {
+            assert_eq!(with_coding(no_compression, text.as_bytes()), expected);
+        }
         assert_eq!(with_coding("gzip", &gzip(b"")), "");
         let latin = [(CONTENT_ENCODING, "gzip"), (CONTENT_TYPE, "text/html; charset=iso-8859-1")];
         assert_eq!(excerpt(&latin, &gzip(b"caf\xe9")), "café");
