@@ -164,3 +164,13 @@ async fn a_process_without_an_archive_warns_each_time_that_others_turn_one_on() 
         until("the next heartbeat", TIMEOUT, async || registration().await != before).await;
     }
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_process_that_does_not_wait_for_lost_data_stops_on_an_older_format() {
+    let (redis, _rabbit, installation) = start().await;
+    let mut process = installation.serve().await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "7"]).await;
+    assert_ne!(process.wait(TIMEOUT).await, 0);
+    assert!(process.log().contains("run `recadero migrate`"), "{}", process.log());
+}

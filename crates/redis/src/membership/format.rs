@@ -221,12 +221,14 @@ impl RedisStore {
 
     /// Waits until a heartbeat finds a format that this release cannot serve. The process has to stop then. Returns why.
     ///
-    /// An earlier format comes from a restored backup. The process waits for `migrate`, unless that has to move the keys.
+    /// A process that waits for lost data routes and delivers nothing. If a backup of an earlier format returns, it therefore
+    /// waits for `migrate`, unless that has to move the keys.
     pub async fn until_format_is_unknown(&self) -> StoreError {
         let mut known = self.registration.known.subscribe();
         loop {
             let format = known.borrow_and_update().format();
-            let waits_for_migration = (FORMAT_OLDEST_IN_PLACE..FORMAT_PREVIOUS).contains(&format);
+            let waits_for_migration =
+                self.identities.is_lost() && (FORMAT_OLDEST_IN_PLACE..FORMAT_PREVIOUS).contains(&format);
             if !waits_for_migration && let Err(error) = check_served(format) {
                 return error;
             }
