@@ -73,7 +73,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     let mut findings: Vec<_> =
         invalid.iter().map(|error| configuration(Severity::Problem, error.to_string())).collect();
     if let Some(mut settings) = settings {
-        findings.extend(describe_configuration(&options.serve, &mut settings));
+        findings.extend(describe_configuration(&options.serve, &mut settings, &invalid));
         if !options.offline {
             findings.extend(super::block_on(async { Ok(check_servers(&options, &settings, &invalid).await) })?);
         }
@@ -130,7 +130,7 @@ fn check_configuration(mut options: ServeOptions) -> (Option<Settings>, Vec<Conf
 }
 
 /// What is valid but probably a mistake.
-fn describe_configuration(options: &ServeOptions, settings: &mut Settings) -> Vec<Finding> {
+fn describe_configuration(options: &ServeOptions, settings: &mut Settings, invalid: &[ConfigError]) -> Vec<Finding> {
     let warning = |warning: ConfigError| configuration(Severity::Warning, warning.to_string());
     let mut findings: Vec<_> = options.warnings().into_iter().map(warning).collect();
     for UnknownVariable { name, nearest } in unknown_variables() {
@@ -139,9 +139,12 @@ fn describe_configuration(options: &ServeOptions, settings: &mut Settings) -> Ve
     }
     let limit = startup::apply_descriptor_limit(settings);
     findings.extend(limit.shortage(settings).map(|shortage| configuration(Severity::Warning, shortage)));
-    findings.extend(safeguards::in_options(settings));
-    findings.extend(missing::in_options(settings));
-    if findings.is_empty() {
+    // The settings lack the invalid options. Nobody must be told to create a key that is only misspelt.
+    if invalid.is_empty() {
+        findings.extend(safeguards::in_options(settings));
+        findings.extend(missing::in_options(settings));
+    }
+    if findings.is_empty() && invalid.is_empty() {
         findings.push(configuration(Severity::Ok, format!("valid for the roles {}", settings.roles.name())));
     }
     findings

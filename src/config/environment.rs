@@ -21,13 +21,14 @@ const WORKER_THREADS_MAX: usize = 1024;
 pub fn check() -> Result<(), ConfigError> {
     for (name, value) in env::vars_os() {
         let (Some(name), Some(value)) = (name.to_str(), value.to_str()) else { continue };
-        let is_certificates = CERTIFICATES.contains(&name);
-        if !is_certificates && !PROXIES.iter().any(|proxy| name.eq_ignore_ascii_case(proxy)) {
+        let is_proxy = PROXIES.iter().any(|proxy| name.eq_ignore_ascii_case(proxy));
+        if !is_proxy && !CERTIFICATES.contains(&name) && !name.starts_with("OTEL_") {
             continue;
         }
+        let is_trimmed_when_read = name.starts_with("OTEL_") || name.eq_ignore_ascii_case("NO_PROXY");
         let problem = match trimmed(value) {
             Err(problem) => problem,
-            Ok(text) if text != value => "has white space around it; remove that",
+            Ok(text) if text != value && !is_trimmed_when_read => "has white space around it; remove that",
             Ok("") if name == "SSL_CERT_FILE" => "is empty, so no CA certificate would be found; unset it",
             Ok(_) => continue,
         };

@@ -7,6 +7,8 @@ mod errors;
 mod outline;
 
 use std::borrow::Cow;
+use std::collections::HashMap;
+use std::sync::OnceLock;
 
 use recadero_core::parsing::input::mistake::Mistake;
 use recadero_core::routing::conditions::PatternJson;
@@ -52,6 +54,8 @@ pub struct Document<'a> {
     text: Cow<'a, str>,
     /// Its document, with quotes around the values that would be misread.
     quoted: String,
+    /// The line and the column of each value. Only a file with mistakes needs them.
+    places_by_path: OnceLock<HashMap<String, (usize, usize)>>,
 }
 
 impl<'a> Document<'a> {
@@ -77,7 +81,7 @@ impl<'a> Document<'a> {
             copied = value.end;
         }
         quoted += &text[copied..document.end];
-        Ok(Self { text, quoted })
+        Ok(Self { text, quoted, places_by_path: OnceLock::new() })
     }
 
     /// Reads the file into a type.
@@ -149,22 +153,34 @@ impl<'a> Document<'a> {
     }
 
     fn place_of(&self, field: &str) -> Option<(usize, usize)> {
-        let is_around = |path: &str| {
-            let rest = field.strip_prefix(path);
-            path.is_empty() || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
-        };
-        // A value comes after those around it.
-        self.places(|node| !node.is_name && is_around(&node.path())).pop()
+        let by_path = self.places_by_path.get_or_init(|| {
+            let mut by_path = HashMap::new();
+            self.visit(|node| {
+                if !node.is_name {
+                    by_path.insert(node.path(), node.place);
+                }
+            });
+            by_path
+        });
+        let mut path = field;
+        while !by_path.contains_key(path) && !path.is_empty() {
+            path = &path[..path.rfind(['.', '[']).unwrap_or(0)];
+        }
+        by_path.get(path).copied()
     }
 
     fn places(&self, is_wanted: impl Fn(&Node<'_>) -> bool) -> Vec<(usize, usize)> {
         let mut places = Vec::new();
+        self.visit(|node| places.extend(is_wanted(node).then_some(node.place)));
+        places
+    }
+
+    fn visit(&self, mut visit: impl FnMut(&Node<'_>)) {
         let walked = walk(&self.text, |node| {
-            places.extend(is_wanted(node).then_some(node.place));
+            visit(node);
             Ok(())
         });
         walked.expect("the text was parsed before");
-        places
     }
 
     /// The size of a file has a limit of its own, so only aliases need one here.

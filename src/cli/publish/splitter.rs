@@ -72,7 +72,8 @@ impl Splitter {
             (Some(value), _) => value.json.push(byte),
             (None, b'[') if self.array_line.is_none() => return self.array_line = Some(line),
             (None, b']') if self.array_line.is_some() => return self.array_line = None,
-            (None, b',') => return,
+            // Files that were joined have their byte order marks between the values.
+            (None, b',' | 0xef | 0xbb | 0xbf) => return,
             (None, _) if byte.is_ascii_whitespace() => return,
             (None, _) => self.current = Some(Value { line, json: vec![byte] }),
         }
@@ -105,6 +106,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn joined_files_may_each_have_a_byte_order_mark() {
+        let mut splitter = Splitter::default();
+        splitter.push("{}\r\n\u{feff}{\"a\":\"\u{feff}\"}").unwrap();
+        let values = Vec::from_iter(splitter.values.iter().map(|value| &value.json[..]));
+        assert_eq!(values, ["{}".as_bytes(), "{\"a\":\"\u{feff}\"}".as_bytes()]);
+    }
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(40), ..ProptestConfig::default() })]

@@ -128,10 +128,7 @@ async fn every_variable_works_or_is_refused_by_name_whatever_slip_it_has() {
         let health = format!("http://127.0.0.1:{}/healthz", ops.number());
         until(&format!("it starts with {slip:?}"), TIMEOUT, async || HTTP.get(&health).send().await.is_ok()).await;
         assert_eq!(process.term(TIMEOUT).await, 0);
-        // OpenTelemetry's specification has an invalid value ignored, with a warning.
-        let is_ignored =
-            |line: &str| line.contains("it is ignored") && !(slip == Slip::Quotes && line.contains("OTEL_"));
-        assert!(!process.log().contains(SECRET) && !process.log().lines().any(is_ignored), "{slip:?}");
+        assert!(!process.log().contains(SECRET) && !process.log().contains("it is ignored"), "{slip:?}");
     }
 }
 
@@ -173,7 +170,15 @@ async fn a_value_that_a_library_cannot_use_is_refused_by_name() {
         let variables = [&valid[..], &NO_ROOTS, &[(name, value)]].concat();
         assert_eq!(refused(&variables).await.as_deref(), Some(name), "{value:?}");
     }
-    let odd = [("AWS_REGION", "default:eu"), ("AWS_DEFAULT_REGION", "not used"), ("HTTP_PROXY", "http://[bad")];
+    let quoted_key = [("RECADERO_ENCRYPTION_KEYS", "'k:AAAA'"), ("RECADERO_RUN_WITHOUT", "mail")];
+    let (_, findings) = run(&["doctor", "--offline"], &[&valid[..], &quoted_key].concat()).await;
+    assert!(findings.contains("in quotation marks") && !findings.contains("no encryption key"), "{findings}");
+    let odd = [
+        ("NO_PROXY", "localhost, .svc, "),
+        ("AWS_REGION", "default:eu"),
+        ("AWS_DEFAULT_REGION", "not used"),
+        ("HTTP_PROXY", "http://[bad"),
+    ];
     let (status, findings) = run(&["doctor", "--offline"], &[&valid[..], &odd].concat()).await;
     assert!(status == 0 && findings.contains("HTTP_PROXY: invalid URL"), "{findings}");
 }
