@@ -40,7 +40,8 @@ impl EmailCapture {
 #[async_trait]
 impl NotificationChannel for EmailCapture {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
-        let written = self.writer.write(notice).await.map_err(SendFailure::ChannelUnavailable)?;
+        let written =
+            self.writer.write(notice).await.map_err(|error| SendFailure::ChannelUnavailable(error.to_string()))?;
         let Some((to, email)) = written else { return Ok(SendResult::NoRecipients) };
         let mut emails = self.emails.lock();
         let (subject, text) = (email.subject.clone(), email.text.clone());

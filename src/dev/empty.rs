@@ -181,7 +181,7 @@ struct EmailPrinter(EmailWriter);
 #[async_trait]
 impl NotificationChannel for EmailPrinter {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
-        let written = self.0.write(notice).await.map_err(SendFailure::ChannelUnavailable)?;
+        let written = self.0.write(notice).await.map_err(|error| SendFailure::ChannelUnavailable(error.to_string()))?;
         let Some((to, email)) = written else { return Ok(SendResult::NoRecipients) };
         let mut text = format!("e-mail to {}: {}\n", to.join(", "), email.subject);
         text.extend(email.text.lines().map(|line| format!("  | {line}\n")));

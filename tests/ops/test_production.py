@@ -386,9 +386,6 @@ class OnKubernetes(unittest.TestCase):
         defaults = environment(GOOD["good-minimal"][0], default_pod)
         chosen = variables_in(folder / "recadero.env") | variables_in(folder / "secrets.env")
         chosen["RECADERO_ADMIN_TOKENS"] = (folder / "admin-tokens").read_text()
-        # The chart writes these defaults out, unless they would override a preset.
-        for name in ("SUCCESS", "QUOTA_SCOPE", "ENTITLED_PLANS"):
-            del defaults[f"RECADERO_{name}"]
         del defaults["RECADERO_RUN_WITHOUT"]
         # Several pods need the bucket, which the file has in comments.
         bucket = re.findall(r"^#(\w+)=(.+)", (folder / "recadero.env").read_text(), re.M)

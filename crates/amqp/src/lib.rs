@@ -106,8 +106,7 @@ pub struct AmqpBroker {
 impl AmqpBroker {
     /// Creates a broker that connects on first use. On each new connection, and after an exchange or queue turned out
     /// to be missing, it declares the topology, or only checks it if `declare` is false (`RECADERO_DECLARE`). Rejected
-    /// messages are sent through `publisher`.
-    /// The exchanges of the sources are bound together with the topology.
+    /// messages are sent through `publisher`. The topology includes the bindings of the sources.
     pub fn new(
         url: &AmqpUrl,
         topology: Topology,

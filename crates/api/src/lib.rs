@@ -52,7 +52,7 @@ pub use problem::{Code, Errors, Problem, ProblemReason};
 pub use service::{Parts, Service};
 pub use workspace::workspaces::WorkspaceState;
 
-/// The routes of the API and of its OpenAPI document. They include a page to try it.
+/// The routes of the API, of its OpenAPI document, and of a page to try it.
 pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
     let installation =
         openapi::Installation { event_types: &service.event_types, allow_http: service.guard.allow_http };

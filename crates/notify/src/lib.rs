@@ -167,11 +167,10 @@ impl NotificationChannels {
     }
 }
 
-/// Sends the notices of all partitions until `stop` is cancelled. Several processes may do so at the same time.
+/// Sends the notices of its share of the partitions until `stop` is cancelled. Several processes may do so at the same time.
 ///
 /// After `stop` it finishes the notices that are being sent, records their results and returns the other leased
 /// notices. This takes about 55 seconds at worst, if the store hangs.
-/// It leaves the partitions outside its share to other notifiers.
 pub async fn run(
     partitions: u16,
     share: &dyn Share,

@@ -38,13 +38,8 @@ impl EmailWriter {
     ///
     /// # Errors
     ///
-    /// One line for the log, if the store cannot be read.
-    pub async fn write(&self, notice: &Notice) -> Result<Option<(Vec<String>, EmailBody)>, String> {
-        self.email(notice).await.map_err(|error| error.to_string())
-    }
-
-    /// [`Self::write`], with the store's error.
-    pub(crate) async fn email(&self, notice: &Notice) -> Result<Option<(Vec<String>, EmailBody)>, StoreError> {
+    /// Those of the store.
+    pub async fn write(&self, notice: &Notice) -> Result<Option<(Vec<String>, EmailBody)>, StoreError> {
         if notice.kind == NoticeKind::Confirmation {
             return confirmation::write(self, notice).await;
         }
@@ -57,7 +52,7 @@ impl EmailWriter {
         Ok(Some((to, self.body(notice, &facts).await?)))
     }
 
-    /// [`Self::write_body`], with the store's error.
+    /// Writes the text of a notice, whether or not it has recipients.
     pub(crate) async fn text(&self, notice: &Notice) -> Result<EmailBody, StoreError> {
         self.body(notice, &self.read_facts(notice).await?).await
     }

@@ -28,7 +28,7 @@ pub struct EmailChannel {
 #[async_trait]
 impl NotificationChannel for EmailChannel {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
-        let written = self.writer.email(notice).await.map_err(SendFailure::of_store)?;
+        let written = self.writer.write(notice).await.map_err(SendFailure::of_store)?;
         let Some((to, body)) = written else { return Ok(SendResult::NoRecipients) };
         let mut to: Vec<_> = to.iter().filter_map(|address| message::address(address)).collect();
         let progress = Progress { store: &*self.writer.store, notice };

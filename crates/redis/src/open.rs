@@ -57,8 +57,7 @@ impl fmt::Debug for Options {
 }
 
 impl RedisStore {
-    /// Connects to the server and checks it.
-    /// Each new connection takes its passwords and certificates from `renewal`.
+    /// Connects to the server and checks it. Each new connection takes its passwords and certificates from `renewal`.
     ///
     /// # Errors
     /// - `Refused`, with one line that says what to change, if the server or the options are unsuitable

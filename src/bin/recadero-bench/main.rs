@@ -20,7 +20,7 @@
 
 #[macro_use]
 #[path = "../../printing.rs"]
-#[allow(unused, reason = "the commands of the library use the rest")]
+#[allow(unused, reason = "the commands of recadero use the rest")]
 mod printing;
 
 mod added_process;

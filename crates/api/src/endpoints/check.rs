@@ -1,7 +1,7 @@
 //! Checks changes to a workspace and its endpoints together, without making them. `recadero endpoints apply` needs this.
 //!
-//! Rejected: a parameter `dry_run` on the routes that make the changes. An earlier release would ignore it and make them,
-//! and one change could not depend on another, such as a new endpoint on a new plan.
+//! Rejected: a parameter `dry_run` on the routes that make the changes. One change could then not depend on another, such
+//! as a new endpoint on a new plan.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

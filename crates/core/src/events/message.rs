@@ -64,8 +64,8 @@ pub struct Message {
 }
 
 impl Message {
-    /// Validates the message and converts it to an event. `max_bytes` is `RECADERO_MAX_EVENT_BYTES`.
-    /// A message of one of these sources is mapped.
+    /// Validates the message and converts it to an event, with the mapping of its source if it has one. `max_bytes` is
+    /// `RECADERO_MAX_EVENT_BYTES`.
     pub fn decode(&self, sources: &Sources, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
         if let Header::Text(cause) = self.header(UNREADABLE_HEADER) {
             return Err(RejectReason::InvalidProperties.with_detail(cause));

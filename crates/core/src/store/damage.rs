@@ -8,9 +8,9 @@
 //! - Gauges leave the part out, and `recadero_gauges_incomplete` is 1. The process stays ready.
 //! - The backlog limits still bound a damaged endpoint, but it may keep the memory that it has borrowed.
 //! - While a dropped list is damaged, events that would enter it are lost.
-//! - Notices about a damaged endpoint can fail until the repair.
+//! - Notices about a damaged endpoint can fail.
 //!
-//! Nothing is repaired. The operator replaces the endpoint, or restores a whole backup.
+//! The operator replaces the endpoint, or restores a whole backup.
 //!
 //! Rejected: copying single keys from a backup. Endpoints share the bodies of events, so restored entries would delete
 //! bodies that others still need. An endpoint's restored counters and sequence numbers would not match its lanes.

@@ -355,7 +355,7 @@ pub struct JournalSlice {
     pub records: Vec<(u64, Record)>,
     /// Whether further records follow.
     pub has_more: bool,
-    /// The stored size of the records that [`JournalStore::read_journal`] has left out.
+    /// The stored size of the records that [`JournalStore::read_journal_slice`] has left out.
     pub left_out_bytes: usize,
 }
 

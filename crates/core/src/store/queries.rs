@@ -50,9 +50,8 @@ pub trait QueryStore: Send + Sync {
     /// Endpoints that were deleted or enabled a moment ago may still be listed.
     async fn overview(&self, limit: usize) -> Result<Overview>;
 
-    /// Finds at most `limit` endpoints that have this id, or whose URL contains the text, in no particular order. It
-    /// reads the configurations of all endpoints.
-    /// It looks only into this part of the URLs, and skips the parts of the store that fail.
+    /// Finds at most `limit` endpoints that have this id, or the text in this part of their URL, in no particular order. It
+    /// reads the configurations of all endpoints, and skips the parts of the store that fail.
     async fn find_endpoints(
         &self,
         text: &str,

@@ -37,7 +37,6 @@ pub fn body(attempt: &Attempt, event: &QueuedEvent) -> Option<Bytes> {
 }
 
 /// The headers of an attempt. `event` is `None` if its payload is no longer kept.
-/// A custom signature can name the workspace.
 pub fn headers(
     signature: Option<(&CustomSignature, &WorkspaceId)>,
     endpoint: &EndpointId,

@@ -337,8 +337,6 @@ impl QueryStore for MemoryStore {
         Ok(seq.map_or(Lookup::Absent, Lookup::Found))
     }
 
-    // No part of this store can be damaged, so these results are always complete.
-
     async fn find_endpoints(
         &self,
         text: &str,

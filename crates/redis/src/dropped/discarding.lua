@@ -1,7 +1,7 @@
 -- A discard that takes several steps. The endpoint stays disabled until the last one, and its hash has these fields:
 --
 -- discard_until      the number of the last event to drop
--- discard_epoch      the enable epoch; the fields are void if a process of an earlier release has enabled the endpoint since
+-- discard_epoch      the enable epoch; the fields are void in any other
 -- discard_step_ms    the time of the last step
 -- discard_enables    present unless the endpoint was disabled on request meanwhile
 
