@@ -139,7 +139,7 @@ fn describe_configuration(options: &ServeOptions, settings: &mut Settings, inval
     }
     let limit = startup::apply_descriptor_limit(settings);
     findings.extend(limit.shortage(settings).map(|shortage| configuration(Severity::Warning, shortage)));
-    // The settings lack the invalid options. Nobody must be told to create a key that is only misspelt.
+    // The settings lack the invalid options. Nobody whose key was refused must be told to create another.
     if invalid.is_empty() {
         findings.extend(safeguards::in_options(settings));
         findings.extend(missing::in_options(settings));
