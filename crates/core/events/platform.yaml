@@ -22,7 +22,7 @@ event_types:
         profilePic: https://cdn.test/ana.png
         countryCode: MY
         status: open
-        assignee: {id: 2, firstName: Bo, lastName: Tan, email: bo@team.test, role: agent}
+        assignee: {id: 2, firstName: Bo, lastName: Peña, email: bo@team.test, role: agent}
         created_at: 1663274081
       action: update
       lifecycle: Customer
@@ -49,7 +49,7 @@ event_types:
         profilePic: https://cdn.test/ana.png
         countryCode: MY
         status: open
-        assignee: {id: 2, firstName: Bo, lastName: Tan, email: bo@team.test, role: agent}
+        assignee: {id: 2, firstName: Bo, lastName: Peña, email: bo@team.test, role: agent}
         created_at: 1663274081
       channel:
         id: 2
@@ -59,7 +59,7 @@ event_types:
         created_at: 1701403960
         lastMessageTime: 1726740559
         lastIncomingMessageTime: 1726740558
-      user: {id: 2, firstName: Bo, lastName: Tan, email: bo@team.test, role: agent}
+      user: {id: 2, firstName: Bo, lastName: Peña, email: bo@team.test, role: agent}
       call:
         id: call_123
         status: completed

@@ -16,14 +16,17 @@ pub const SCRIPT: &str = "https://script.google.com/macros/s/AKfy/exec";
 pub const FLOW: &str = "https://prod-1.westus.logic.azure.com/workflows/1a/triggers/manual/paths/invoke?sig=s3cr3t";
 pub const SLACK: &str = "https://hooks.slack.com/services/T0/B0/s3cr3t";
 pub const GOOGLE_CHAT: &str = "https://chat.googleapis.com/v1/spaces/AAA/messages?key=s3cr3t";
+pub const LARK: &str = "https://open.larksuite.com/open-apis/bot/v2/hook/s3cr3t";
 const DISCORD: &str = "https://discord.com/api/webhooks/1/s3cr3t";
 const N8N: &str = "https://n8n.shop.example/webhook/7f";
 
 pub const PAGE: &str = "<!DOCTYPE html>\n<html><head><title>Shop</title></head></html>";
-const CHALLENGE: &str = r#"<html><head><meta http-equiv="refresh" content="0;/.well-known/captcha/"></head></html>"#;
+pub const CHALLENGE: &str =
+    r#"<html><head><meta http-equiv="refresh" content="0;/.well-known/captcha/"></head></html>"#;
 const FLOW_OFF: &str = r#"{"error":{"code":"WorkflowTriggerIsNotEnabled","message":"trigger with state 'Disabled'"}}"#;
 const FLOW_DELETED: &str =
     r#"{"error":{"code":"WorkflowTriggerIsNotEnabled","message":"trigger with state 'Deleted'"}}"#;
+const FLOW_PRIVATE: &str = r#"{"error":{"code":"DirectApiAuthorizationRequired","message":"must be authenticated"}}"#;
 const NOT_REGISTERED: &str = r#"{"code":404,"message":"The requested webhook \"7f\" is not registered."}"#;
 const ONLY_GET: &str = r#"{"code":404,"message":"This webhook is not registered for POST requests."}"#;
 
@@ -52,6 +55,7 @@ pub const CASES: &[Case] = &[
     case("a 202 that calls its text HTML", SERVER, "", |_| Answer { body: "Accepted", ..takes(202) }.with("content-type: text/html"), Fix::Accept),
     case("a 204", SERVER, "", |_| takes(204), Fix::Accept),
     case("a hoster's captcha", SERVER, "", |_| refuses(202, CHALLENGE), Fix::AtReceiver("bot filter", WORKS)),
+    case("a captcha without a head", SERVER, "", |_| refuses(202, r#"<div class="h-captcha"></div>"#), Fix::AtReceiver("bot filter", WORKS)),
     case("AWS WAF", SERVER, "", |_| refuses(202, "").with("x-amzn-waf-action: challenge"), Fix::AtReceiver("bot filter", WORKS)),
     case("ModSecurity", SERVER, "", |_| refuses(403, PAGE), Fix::AtReceiver("firewall", WORKS)),
     case("a Google script", SCRIPT, "", SHEET, Fix::Accept),
@@ -64,7 +68,10 @@ pub const CASES: &[Case] = &[
     case("a server that has moved", SERVER, "", |_| refuses(404, PAGE), Fix::NewUrl("nothing at this URL", "https://new.example/hook", WORKS)),
     case("n8n's test URL", "https://n8n.shop.example/webhook-test/7f", "", |_| refuses(404, NOT_REGISTERED), Fix::NewUrl("production URL", N8N, WORKS)),
     case("n8n listening for GET", N8N, "", |_| refuses(404, ONLY_GET), Fix::AtReceiver("HTTP Method to POST", WORKS)),
-    case("an inactive n8n workflow", N8N, "", |_| refuses(404, NOT_REGISTERED), Fix::AtReceiver("Activate it", WORKS)),
+    case("an inactive n8n workflow", N8N, "", |_| refuses(404, NOT_REGISTERED), Fix::AtReceiver("select Publish", WORKS)),
+    case("a scenario without credits", SERVER, "", |_| refuses(400, "Queue is full."), Fix::AtReceiver("add credits", WORKS)),
+    case("a flow for its organisation", FLOW, "?json", |_| refuses(401, FLOW_PRIVATE), Fix::NewUrl("Who can trigger the flow to Anyone", "https://prod-1.westus.logic.azure.com/workflows/1a?sig=n3w", WORKS)),
+    case("a server that reads Latin-1", SERVER, "", |_| refuses(401, ""), Fix::AtReceiver("raw bytes of the body", WORKS)),
     case("a flow that wants the data", FLOW, "?json", DATA_FLOW, Fix::Accept),
     case("a flow with a wrong schema", FLOW, "?json", |_| refuses(400, "TriggerInputSchemaMismatch"), Fix::AtReceiver("expects other fields", DATA_FLOW)),
     case("a Teams workflow", FLOW, "?teams", TEAMS_FLOW, Fix::Unneeded),

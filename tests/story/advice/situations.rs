@@ -2,16 +2,18 @@
 
 use std::time::Duration;
 
+use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
 use serde_json::json;
 use tokio::time::{advance, sleep};
 
 use super::customer::{CONSOLE, Customer};
 use super::imitations::{
-    Answer, DOWN, FLOW, GOOGLE_CHAT, Imitation, LOGIN_PAGE, PAGE, PRIVATE_SHEET, SCRIPT, SERVER, SHEET, SLACK,
-    STOPPED_FLOW, TO_LOGIN, WORKS, refuses, takes,
+    Answer, CHALLENGE, DOWN, FLOW, GOOGLE_CHAT, Imitation, LARK, LOGIN_PAGE, PAGE, PRIVATE_SHEET, SCRIPT, SERVER,
+    SHEET, SLACK, STOPPED_FLOW, TO_LOGIN, WORKS, refuses, takes,
 };
 use crate::checks::FrontEnds;
 use crate::owner::WORKSPACE;
+use crate::shop::ids;
 
 impl Customer {
     /// A customer whose only webhook was disabled, on the page to which the e-mail leads.
@@ -124,7 +126,11 @@ async fn the_form_asks_what_a_flow_wants_and_names_an_unsupported_chat() {
     customer.reads(&["Choose Microsoft Teams if"], &[]);
     assert_eq!(customer.site.json(&format!("{WORKSPACE}/endpoints")).await["data"], json!([]));
     let form = crate::owner::hidden_fields(&customer.page);
-    for (url, hint) in [(FLOW, "Choose Microsoft Teams if"), (GOOGLE_CHAT, "Google Chat is not supported")] {
+    for (url, hint) in [
+        (FLOW, "Choose Microsoft Teams if"),
+        (GOOGLE_CHAT, "This chat service is not supported"),
+        (LARK, "This chat service is not supported"),
+    ] {
         let check =
             customer.site.request("POST", &format!("{CONSOLE}/endpoints/check"), format!("{form}&url={url}")).await;
         assert!(check.body().contains(hint), "{check:?}");
@@ -287,10 +293,11 @@ async fn a_web_page_is_never_called_a_repair() {
 
 #[tokio::test(start_paused = true)]
 async fn an_accepted_status_does_not_make_a_test_pass_that_never_arrives() {
-    let waf: Imitation = |_| refuses(202, "").with("x-amzn-waf-action: challenge");
-    for (receiver, english, spanish) in
-        [(waf, "bot filter", "filtro de bots"), (TO_LOGIN, "leads to a sign-in", "lleve a un inicio de sesión")]
-    {
+    let unknown_filter: Imitation = |_| refuses(202, PAGE);
+    for (receiver, english, spanish) in [
+        (unknown_filter, "bot filter", "filtro de bots"),
+        (TO_LOGIN, "leads to a sign-in", "lleve a un inicio de sesión"),
+    ] {
         let (mut customer, id) = Customer::disabled(&[], SERVER, DOWN).await;
         customer.edit(&id, json!({"success": [200, 202, 302]})).await;
         customer.answer_at(SERVER, receiver);
@@ -372,5 +379,98 @@ async fn an_accepted_status_is_remembered_after_many_deliveries() {
         customer.visit(&id, below).await;
         customer.reads(&["probably already has the events to which it answered 202"], &["is missing"]);
         customer.reads_in_spanish(&["ya tenga los eventos a los que respondió 202"]).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn with_the_preset_events_wait_while_a_bot_filter_answers_202() {
+    let mut customer = Customer::start(&[("success", "2xx"), ("on-exhausted", "hold")]).await;
+    let id = customer.add(SERVER, "", |_| refuses(202, CHALLENGE)).await;
+    customer.publish(0..30).await;
+    let mail = customer.await_mail("Webhook disabled").await.unwrap();
+    assert!(mail.contains("bot filter"), "{mail}");
+    assert_eq!(customer.endpoint(&id).await["backlog"]["events"], 30);
+
+    customer.open_link_of(&mail).await;
+    customer.reads(&["A bot filter answered 202"], &["Count 202"]);
+    customer.answer_at(SERVER, WORKS);
+    while let Some(button) = customer.recommended() {
+        assert!(customer.pressed.len() < 5, "{:?}", customer.pressed);
+        customer.press(button, None).await;
+    }
+    customer.await_idle(&id).await.unwrap();
+    assert_eq!(customer.arrived(), ids(0..30));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_accepted_202_with_a_mere_web_page_or_a_quoted_captcha_is_delivered() {
+    let page: Imitation = |_| Answer { body: PAGE, ..takes(202) };
+    let echo: Imitation =
+        |_| Answer { body: r#"{"received": "the captcha says: verify you are human"}"#, ..takes(202) };
+    for receiver in [page, echo] {
+        let mut customer = Customer::start(&[("success", "2xx")]).await;
+        let id = customer.add(SERVER, "", receiver).await;
+        customer.publish(0..2).await;
+        customer.await_idle(&id).await.unwrap();
+        assert_eq!(customer.arrived(), ids(0..2));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bot_that_refuses_a_message_with_200_is_not_called_healthy() {
+    let mut customer = Customer::start(&[]).await;
+    let id = customer.add(LARK, "", |_| refuses(200, r#"{"code":19002,"msg":"params error, msg_type need"}"#)).await;
+    customer.publish(0..1).await;
+    customer.await_idle(&id).await.unwrap();
+    customer.visit(&id, "").await;
+    customer.reads(&["refused the message: it is not supported"], &["Events are being delivered"]);
+    assert_eq!(customer.recommended().unwrap().label(), "Change URL");
+}
+
+/// A customer who has rotated the secret, and whose receiver has refused every event since.
+async fn refused_after_a_rotation() -> (Customer, String) {
+    let mut customer = Customer::start(&[]).await;
+    let id = customer.add(SERVER, "", |_| refuses(401, "bad signature")).await;
+    let rotate = format!("{WORKSPACE}/endpoints/{id}/rotate-secret");
+    customer.site.change("POST", &rotate, json!({"overlap_hours": 1})).await.unwrap();
+    customer.publish(0..10).await;
+    let mail = customer.await_mail("Webhook disabled").await.unwrap();
+    assert!(mail.contains("Finish rotation"), "{mail}");
+    customer.open_link_of(&mail).await;
+    (customer, id)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_that_has_only_the_new_secret_is_repaired_by_finishing_the_rotation() {
+    let (mut customer, id) = refused_after_a_rotation().await;
+    customer.press_main("Finish rotation").await;
+    assert!(customer.endpoint(&id).await["secret_overlap_until"].is_null());
+    customer.answer_at(SERVER, WORKS);
+    customer.press_main("Test").await;
+    while let Some(button) = customer.recommended() {
+        assert!(customer.pressed.len() < 6, "{:?}", customer.pressed);
+        customer.press(button, None).await;
+    }
+    customer.await_idle(&id).await.unwrap();
+    assert_eq!(customer.arrived(), ids(0..10));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rotation_that_has_ended_by_itself_leads_to_a_test() {
+    let (mut customer, id) = refused_after_a_rotation().await;
+    sleep(Duration::from_secs(3_600)).await;
+    customer.visit(&id, "").await;
+    assert_eq!(customer.recommended().unwrap().label(), "Test");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_test_fails_at_a_receiver_that_fails_on_accents() {
+    let mut customer = Customer::start(&[]).await;
+    let id =
+        customer.add(SERVER, "", |body| if body.to_string().is_ascii() { takes(200) } else { refuses(401, "") }).await;
+    for event_type in KNOWN_EVENT_TYPES.iter().map(|known| known.event_type) {
+        let path = format!("{WORKSPACE}/endpoints/{id}/test");
+        let row = customer.site.change("POST", &path, json!({"event_type": event_type})).await.unwrap();
+        assert_eq!(row["status"], 401, "{event_type}");
     }
 }

@@ -42,6 +42,7 @@ impl Service {
         }
         let is_resent = lost.as_ref().zip(replay.as_ref()).is_some_and(|(lost, replay)| lost.is_resent_by(replay));
         Circumstances {
+            now_ms: self.now_ms(),
             is_behind: lag.is_some_and(|lag| lag.is_lasting && !lag.remedies.is_empty()),
             is_our_outage: self.is_postponed(endpoint),
             has_lost_events: lost.is_some_and(|lost| lost.is_archived) && !is_resent,

@@ -62,8 +62,8 @@ pub struct AttemptView {
     /// decompressed and decoded, and loses control characters other than line breaks. Other data is described by its
     /// type and size. Credentials and signatures are masked with `…`, and so are URLs without the scope `endpoints:write`.
     pub response_excerpt: String,
-    /// The headers of the response if a failed attempt or a test had a status other than 200, or if they show a bot
-    /// filter or a redirect: one per line, without cookies, up to 1 KiB.
+    /// The headers of the response if a failed attempt or a test had a status other than 200, or if they show a
+    /// redirect: one per line, without cookies, up to 1 KiB.
     pub response_headers: String,
     /// Present and true if the response is left out, because the token lacks the scope `payloads:read`. Of its headers, only
     /// the host in `location` is shown then.

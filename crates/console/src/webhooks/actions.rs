@@ -123,8 +123,10 @@ async fn finish_rotation(
         let version = IfMatch::version(form.get("version").parse().unwrap_or_default());
         service.finish_secret_rotation(&at.workspace, &at.endpoint, &version).await?;
     }
-    let signing = format!("{}/signatures", origin(&at, None));
-    Ok(Flash::success(page.texts.secret.rotation_finished).redirect(&page, &signing))
+    // A repair continues on the overview.
+    let overview = origin(&at, None);
+    let target = if form.get("from") == "repair" { overview } else { format!("{overview}/signatures") };
+    Ok(Flash::success(page.texts.secret.rotation_finished).redirect(&page, &target))
 }
 
 async fn ask_delete(

@@ -21,6 +21,8 @@ pub struct Correction {
     step: Option<NextStep>,
     /// The question whether the event has arrived, which comes before its status is accepted.
     check: Text,
+    /// The version of the endpoint's settings.
+    version: u64,
     is_chat: bool,
     names_addresses: bool,
 }
@@ -36,6 +38,7 @@ impl Correction {
             path: path.to_owned(),
             step: if page.may_write() { advice.next_step() } else { None },
             check: check(page.texts, advice),
+            version: endpoint.config.version,
             is_chat: endpoint.config.format.is_chat(),
             names_addresses: has_addresses && advice.cause().is_some_and(Cause::is_filter),
         }

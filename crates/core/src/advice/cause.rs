@@ -12,6 +12,8 @@ pub struct Exchange<'a> {
     pub url: &'a str,
     pub format: BodyFormat,
     pub sent: Sent,
+    /// Whether several secrets have signed the request.
+    pub is_rotating: bool,
     pub outcome: Outcome,
     pub status: Option<u16>,
     /// One header per line, with its name in lower case.
@@ -69,7 +71,7 @@ pub enum Cause {
     // Automation tools.
     /// The URL is for a single trial.
     TrialUrl,
-    /// The workflow is not active.
+    /// The workflow is not published.
     WorkflowInactive,
     /// The workflow listens for another method.
     WorkflowMethod,
@@ -79,6 +81,10 @@ pub enum Cause {
     FlowSuspended,
     /// A flow was deleted.
     FlowDeleted,
+    /// Only people of its organisation may trigger a flow.
+    FlowPrivate,
+    /// A scenario does not process what it has queued.
+    ScenarioQueueFull,
 
     // Chat services.
     /// The URL belongs to a chat service that expects another format.
@@ -109,6 +115,9 @@ pub enum Cause {
     BatchTooLarge,
     /// A batch timed out, and was split.
     BatchTimeout,
+
+    /// The request was refused while the previous secret made `X-Webhook-Signature`.
+    PreviousSecret,
 
     // Only the status is known.
     /// 400, 415 or 422.
@@ -161,7 +170,17 @@ impl Exchange<'_> {
     /// An exchange of which only the outcome and the status are known.
     pub fn new(outcome: Outcome, status: Option<u16>) -> Self {
         let format = BodyFormat::Json;
-        Self { url: "", format, sent: Sent::Event, outcome, status, headers: "", body: "", remark: None }
+        Self {
+            url: "",
+            format,
+            sent: Sent::Event,
+            is_rotating: false,
+            outcome,
+            status,
+            headers: "",
+            body: "",
+            remark: None,
+        }
     }
 }
 
@@ -222,7 +241,7 @@ impl Cause {
     /// A status that counts as delivered can still come from something that swallows events.
     pub(crate) fn of_delivery(exchange: &Exchange<'_>) -> Self {
         match known_answers::look_up(exchange) {
-            cause @ (Self::BotFilter | Self::TrialUrl) => cause,
+            cause @ (Self::BotFilter | Self::TrialUrl | Self::UnsupportedChat) => cause,
             // Without its target, a redirect may be that of a script that works.
             Self::Redirect if known_answers::location(exchange.headers).is_some() => Self::AcceptedRedirect,
             _ if known_answers::is_successful_page(exchange) => Self::WebPage,

@@ -6,7 +6,7 @@
 //!
 //! **Some causes change delivery,** and so does a new row that has one of them or hides one:
 //!
-//! - [`Cause::PrivateScript`] makes an accepted redirect fail.
+//! - [`Cause::PrivateScript`] makes an accepted redirect fail, and a [challenge](is_challenge) any accepted status but 200.
 //! - Those that [close a channel](Cause::closes_channel) disable an endpoint with a chat format. Delivery finds them by the
 //!   status, the format and the body alone.
 //!
@@ -18,14 +18,37 @@ use std::ops::RangeInclusive;
 use url::Url;
 
 use self::Sign::{
-    Batch, Body, Channel, Header, Host, OtherFormat, Path, RedirectTo, ScriptSignIn, Split, WebPage, WholeBody,
+    Batch, Body, Challenge, Channel, ErrorCode, Host, OtherFormat, Path, RedirectTo, Rotation, ScriptSignIn, Split,
+    UnsupportedChat, WebPage, WholeBody,
 };
 use super::cause::{Cause, Exchange, Sent};
 use crate::settings::body_format::{BodyFormat, is_in_domains};
 
 const GOOGLE_SCRIPTS: &str = "script.google.com";
-const GOOGLE_CHAT: &str = "chat.googleapis.com";
 const LOCATION: &str = "location";
+
+/// The headers with which AWS WAF, SiteGround, Cloudflare and Vercel mark their answers.
+const CHALLENGE_HEADERS: [&str; 4] = ["x-amzn-waf-action", "sg-captcha", "cf-mitigated", "x-vercel-mitigated"];
+
+/// What only the page of a challenge has, in lower case.
+const CHALLENGE_TEXTS: [&str; 6] = [
+    "/.well-known/sgcaptcha",
+    "awswafcookiedomainlist",
+    "cf_chl_opt",
+    "checking your browser",
+    "verify you are human",
+    "your request is being verified",
+];
+
+/// The hosts and paths of the bots of Google Chat, Lark, Feishu, DingTalk and WeCom. Other URLs of these hosts can take any
+/// JSON.
+const UNSUPPORTED_CHATS: [(&str, &str); 5] = [
+    ("chat.googleapis.com", "/"),
+    ("open.larksuite.com", "/open-apis/bot/"),
+    ("open.feishu.cn", "/open-apis/bot/"),
+    ("oapi.dingtalk.com", "/robot/"),
+    ("qyapi.weixin.qq.com", "/cgi-bin/webhook/"),
+];
 
 /// Power Automate's code for a flow that does not run. The message names the flow's state.
 const FLOW_NOT_ENABLED: Sign = Body("WorkflowTriggerIsNotEnabled");
@@ -40,11 +63,8 @@ const REDIRECT: RangeInclusive<u16> = 301..=308;
 /// An answer matches a row if it has one of its statuses and all of its signs.
 #[rustfmt::skip]
 const TABLE: &[(RangeInclusive<u16>, &[Sign], Cause)] = &[
-    // Bot filters: AWS WAF, SiteGround, Cloudflare, Vercel, and any that hides its challenge behind a 202.
-    (ANY,       &[Header("x-amzn-waf-action")],                Cause::BotFilter),
-    (ANY,       &[Header("sg-captcha")],                       Cause::BotFilter),
-    (ANY,       &[Header("cf-mitigated")],                     Cause::BotFilter),
-    (ANY,       &[Header("x-vercel-mitigated")],               Cause::BotFilter),
+    // Bot filters, and any that may hide its challenge behind a 202
+    (ANY,       &[Challenge],                                  Cause::BotFilter),
     (202..=202, &[WebPage],                                    Cause::BotFilter),
     // Google Apps Script
     (REDIRECT,  &[ScriptSignIn],                               Cause::PrivateScript),
@@ -59,8 +79,13 @@ const TABLE: &[(RangeInclusive<u16>, &[Sign], Cause)] = &[
     (400..=400, &[FLOW_NOT_ENABLED, Body("Deleted")],          Cause::FlowDeleted),
     (400..=400, &[FLOW_NOT_ENABLED, Body("Suspended")],        Cause::FlowSuspended),
     (400..=400, &[FLOW_NOT_ENABLED],                           Cause::FlowOff),
+    (401..=401, &[Body("DirectApiAuthorizationRequired")],     Cause::FlowPrivate),
+    // Make
+    (400..=400, &[Body("Queue is full")],                      Cause::ScenarioQueueFull),
     // Chat services
-    (400..=499, &[Host(GOOGLE_CHAT)],                          Cause::UnsupportedChat),
+    (400..=499, &[UnsupportedChat],                            Cause::UnsupportedChat),
+    (200..=200, &[UnsupportedChat, ErrorCode],                 Cause::UnsupportedChat),
+    (200..=200, &[Body("msg_type need"), ErrorCode],           Cause::UnsupportedChat),
     (400..=400, &[Channel, WholeBody("invalid_token")],        Cause::ChannelRevoked),
     (403..=403, &[Channel, WholeBody("invalid_token")],        Cause::ChannelRevoked),
     (401..=403, &[Channel],                                    Cause::ChannelDenied),
@@ -77,6 +102,9 @@ const TABLE: &[(RangeInclusive<u16>, &[Sign], Cause)] = &[
     (500..=500, &[Batch],                                      Cause::BatchContent),
     (403..=403, &[Split],                                      Cause::BatchForbidden),
     (413..=413, &[Split],                                      Cause::BatchTooLarge),
+    // Many servers answer 400 to a wrong signature.
+    (400..=401, &[Rotation],                                   Cause::PreviousSecret),
+    (403..=403, &[Rotation],                                   Cause::PreviousSecret),
     // Any server
     (202..=202, &[],                                           Cause::Queued),
     (204..=204, &[],                                           Cause::NoContent),
@@ -101,8 +129,8 @@ const TABLE: &[(RangeInclusive<u16>, &[Sign], Cause)] = &[
 /// Something that a request or its answer has.
 #[derive(Clone, Copy)]
 enum Sign {
-    /// The response has this header.
-    Header(&'static str),
+    /// The response is a [challenge](is_challenge).
+    Challenge,
     /// It redirects to this domain.
     RedirectTo(&'static str),
     /// It redirects from a Google script to Google's sign-in.
@@ -113,6 +141,10 @@ enum Sign {
     WholeBody(&'static str),
     /// Its body is a web page.
     WebPage,
+    /// Its body is JSON with a `code` or an `errcode` other than 0.
+    ErrorCode,
+    /// The URL belongs to a chat service for which there is no format.
+    UnsupportedChat,
     /// The URL is in this domain.
     Host(&'static str),
     /// The URL contains this part of a path.
@@ -125,6 +157,8 @@ enum Sign {
     Batch,
     /// It was a batch that was split.
     Split,
+    /// It was signed during a rotation of the secret.
+    Rotation,
 }
 
 /// The cause of an answer, as if its status did not count as delivered.
@@ -140,13 +174,27 @@ pub fn look_up(exchange: &Exchange<'_>) -> Cause {
 
 /// Whether the table reads a header of responses. The log has room for only some, and records these first.
 pub fn reads_header(name: &str) -> bool {
-    let mut signs = TABLE.iter().flat_map(|(_, signs, _)| *signs);
-    name == LOCATION || signs.any(|sign| matches!(sign, Header(known) if *known == name))
+    name == LOCATION || CHALLENGE_HEADERS.contains(&name)
 }
 
 /// Whether a URL belongs to a chat service for which there is no format.
 pub fn is_unsupported_chat(url: &str) -> bool {
-    is_in_domains(url, &[GOOGLE_CHAT])
+    let Ok(url) = Url::parse(url) else { return false };
+    UNSUPPORTED_CHATS.iter().any(|(host, path)| url.host_str() == Some(host) && url.path().starts_with(path))
+}
+
+/// Whether a bot filter has answered with a challenge for browsers. Ordinary pages have captchas in their forms, so that word
+/// counts only in a 202, with which filters hide from bots. JSON can quote an event with any words.
+pub fn is_challenge(exchange: &Exchange<'_>) -> bool {
+    if CHALLENGE_HEADERS.iter().any(|name| header(exchange.headers, name).is_some()) {
+        return true;
+    }
+    let body = exchange.body.trim_start();
+    if body.starts_with(['{', '[', '"']) {
+        return false;
+    }
+    let body = body.to_ascii_lowercase();
+    CHALLENGE_TEXTS.iter().any(|text| body.contains(text)) || exchange.status == Some(202) && body.contains("captcha")
 }
 
 /// Where a response redirects to. `headers` are as in [`Exchange::headers`].
@@ -162,12 +210,15 @@ pub(super) fn is_successful_page(exchange: &Exchange<'_>) -> bool {
 impl Sign {
     fn is_in(self, exchange: &Exchange<'_>) -> bool {
         match self {
-            Header(name) => header(exchange.headers, name).is_some(),
+            Challenge => is_challenge(exchange),
             RedirectTo(domain) => location(exchange.headers).is_some_and(|target| is_in_domains(target, &[domain])),
             ScriptSignIn => location(exchange.headers).is_some_and(|target| is_script_sign_in(exchange.url, target)),
             Body(text) => exchange.body.contains(text),
             WholeBody(text) => exchange.body.trim() == text,
             WebPage => is_web_page(exchange.body),
+            ErrorCode => has_error_code(exchange.body),
+            UnsupportedChat => is_unsupported_chat(exchange.url),
+            Rotation => exchange.is_rotating,
             Host(domain) => is_in_domains(exchange.url, &[domain]),
             Path(part) => Url::parse(exchange.url).is_ok_and(|url| url.path().contains(part)),
             Channel => exchange.format.is_chat(),
@@ -195,4 +246,9 @@ fn is_web_page(body: &str) -> bool {
     const TAGS: [&str; 5] = ["<!doctype html", "<html", "<head>", "<meta ", "<script"];
     let body = body.trim_start().to_ascii_lowercase();
     body.starts_with('<') && TAGS.iter().any(|tag| body.contains(tag))
+}
+
+fn has_error_code(body: &str) -> bool {
+    let Ok(json) = serde_json::from_str::<serde_json::Value>(body) else { return false };
+    ["code", "errcode"].iter().any(|name| json[name].as_i64().is_some_and(|code| code != 0))
 }

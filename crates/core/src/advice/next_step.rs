@@ -17,6 +17,8 @@ pub enum NextStep {
     AcceptStatus(u16),
     /// Send this format.
     ChangeFormat(BodyFormat),
+    /// Stop signing with the previous secret.
+    FinishRotation,
     /// Set a rate that the receiver allows.
     SetRate,
     /// Help the endpoint catch up.
@@ -106,6 +108,7 @@ impl NextStep {
         match cause {
             _ if cause.is_likely_success() => state.acceptable_status.map_or(Self::Test, Self::AcceptStatus),
             Cause::OtherFormat => state.expected_format.map_or(Self::Test, Self::ChangeFormat),
+            Cause::PreviousSecret => Self::FinishRotation,
             Cause::TooMany if state.needs_rate => Self::SetRate,
             Cause::Redirect
             | Cause::NotFound
@@ -116,6 +119,7 @@ impl NextStep {
             | Cause::DeniedByProxy
             | Cause::TrialUrl
             | Cause::FlowDeleted
+            | Cause::FlowPrivate
             | Cause::UnsupportedChat
             | Cause::ChannelRevoked
             | Cause::ChannelGone
@@ -184,6 +188,8 @@ mod tests {
             (Some(Cause::NotFound), EndpointState { has_changed: true, ..disabled }, Some(Test)),
             (Some(Cause::NotFound), bystander, Some(Test)),
             (Some(Cause::NotFound), EndpointState { is_tested: true, ..bystander }, Some(ChangeUrl)),
+            (Some(Cause::PreviousSecret), disabled, Some(NextStep::FinishRotation)),
+            (Some(Cause::PreviousSecret), EndpointState { has_changed: true, ..disabled }, Some(Test)),
             (Some(Cause::FlowOff), disabled, Some(Test)),
             (Some(Cause::FlowDeleted), disabled, Some(ChangeUrl)),
             (Some(Cause::OtherFormat), EndpointState { expected_format: slack, ..disabled }, to_slack),

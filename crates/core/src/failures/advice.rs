@@ -27,6 +27,8 @@ pub struct Findings {
 /// What neither an endpoint's record nor its log says.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Circumstances {
+    /// The time of the advice, in Unix milliseconds.
+    pub now_ms: u64,
     /// Whether it does not catch up with its backlog, and something would help.
     pub is_behind: bool,
     /// Whether its events wait because of an outage of the platform.
@@ -106,10 +108,13 @@ impl Advice {
             sending => sending,
         };
         let has_missed_events = circumstances.has_lost_events || endpoint.dropped.missed() > 0;
+        // A rotation also ends by itself, without a new version of the settings.
+        let has_rotation_ended = matches!(latest, Some((_, Cause::PreviousSecret)))
+            && config.secrets.overlap_until_ms(circumstances.now_ms).is_none();
         let state = EndpointState {
             sending,
             is_tested: row.is_some_and(Attempt::is_test),
-            has_changed: row.is_some_and(|attempt| has_changed_since(config, attempt)),
+            has_changed: has_rotation_ended || row.is_some_and(|attempt| has_changed_since(config, attempt)),
             has_failed: rows().any(|attempt| has_failed(config, attempt, policy)),
             acceptable_status: if policy.endpoint_success { status } else { None },
             expected_format: BodyFormat::instead_of(config.format, &config.url),

@@ -409,7 +409,7 @@ pub struct AttemptRow {
     /// The beginning of the response's body.
     pub excerpt: String,
     /// The headers of the response, one per line, if a failed attempt or a test had a status other than 200, or if
-    /// they show a bot filter or a redirect.
+    /// they show a redirect.
     pub response_headers: String,
     /// One line about how the attempt was made or ended. It may be empty.
     pub detail: String,

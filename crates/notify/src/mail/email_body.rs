@@ -146,7 +146,7 @@ impl View {
         let policy = own_policy.as_deref().unwrap_or(policy);
         let values = values(locale, notice, facts, policy);
         let fill = |sentence: &str| fill(sentence, &values);
-        let what_to_do = WhatToDo::of(occasion, facts, lost, policy);
+        let what_to_do = WhatToDo::of(occasion, facts, lost, policy, notice.at_ms);
         let advice = what_to_do.as_ref().map(|what_to_do| &what_to_do.advice);
         let step = advice.and_then(|advice| advice.next_step());
         let failure = what_to_do.as_ref().and_then(WhatToDo::failure);

@@ -22,10 +22,11 @@ pub struct WhatToDo<'a> {
 
 impl<'a> WhatToDo<'a> {
     /// `None` if the endpoint has been deleted.
-    pub fn of(occasion: Occasion, facts: &'a Facts, lost: Lost, policy: &Policy) -> Option<Self> {
+    pub fn of(occasion: Occasion, facts: &'a Facts, lost: Lost, policy: &Policy, now_ms: u64) -> Option<Self> {
         let endpoint = facts.endpoint.as_ref()?;
         let is_long = catching_up::delay(facts).is_some_and(|delay| millis(delay) > LONG_DELAY_MS);
         let circumstances = Circumstances {
+            now_ms,
             is_behind: catching_up::remedy(facts).is_some() && (occasion.is_about_backlog() || is_long),
             is_our_outage: facts.is_our_outage,
             has_lost_events: lost.events > 0 && lost.is_archived,
@@ -143,6 +144,7 @@ impl<'a> WhatToDo<'a> {
             NextStep::ChangeUrl => texts.repair.change_url.to_owned(),
             NextStep::AcceptStatus(status) => (texts.repair.accept)(status),
             NextStep::ChangeFormat(format) => (texts.chat.offer)(format.label()),
+            NextStep::FinishRotation => texts.secret.finish_rotation.to_owned(),
             NextStep::SetRate => texts.repair.set_rate.to_owned(),
             NextStep::SpeedUp => texts.speed_up.title.to_owned(),
             NextStep::Enable => texts.actions.enable.to_owned(),

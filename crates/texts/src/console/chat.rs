@@ -24,8 +24,8 @@ texts! {
         }
         offer_short { en: "Send readable messages", es: "Enviar mensajes legibles" }
         unsupported {
-            en: "Google Chat is not supported: it refuses every format that we can send.",
-            es: "Google Chat no es compatible: rechaza todos los formatos que podemos enviar.",
+            en: "This chat service is not supported: it refuses every format that we can send.",
+            es: "Este servicio de chat no es compatible: rechaza todos los formatos que podemos enviar.",
         }
         change_url { en: "Paste a new URL", es: "Pegar una URL nueva" }
         post_test { en: "Post a test message", es: "Publicar un mensaje de prueba" }

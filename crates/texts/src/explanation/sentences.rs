@@ -187,37 +187,39 @@ texts! {
                     en: [
                         "Your workflow answered {status}: this is a test URL.",
                         "In n8n, a URL with /webhook-test/ takes a single call while the editor listens.",
-                        "Activate the workflow, set its Webhook node to POST, and paste its production URL into this \
+                        "Set the Webhook node to POST, publish the workflow, and paste its production URL into this \
                          webhook.",
                     ],
                     es: [
                         "Tu flujo respondió {status}: esta es una URL de prueba.",
                         "En n8n, una URL con /webhook-test/ admite una sola llamada mientras el editor está a la escucha.",
-                        "Activa el flujo, pon su nodo Webhook en POST y pega en este webhook su URL de producción.",
+                        "Pon el nodo Webhook en POST, publica el flujo y pega en este webhook su URL de producción.",
                     ],
                 }
                 Cause::WorkflowInactive => {
                     en: [
                         "Your automation tool answered 404: no workflow listens at this URL.",
-                        "The workflow is probably not active.",
-                        "Activate it, and check that its Webhook node uses POST and has this production URL.",
+                        "The workflow is probably not published. In n8n, changes are only a draft until then.",
+                        "Check that its Webhook node uses POST and has this production URL, and select Publish. In n8n 1, \
+                         activate the workflow.",
                     ],
                     es: [
                         "Tu herramienta de automatización respondió 404: ningún flujo escucha en esta URL.",
-                        "Es probable que el flujo no esté activo.",
-                        "Actívalo y comprueba que su nodo Webhook use POST y tenga esta URL de producción.",
+                        "Es probable que el flujo no esté publicado. En n8n, los cambios son solo un borrador hasta entonces.",
+                        "Comprueba que su nodo Webhook use POST y tenga esta URL de producción, y selecciona Publish. En \
+                         n8n 1, activa el flujo.",
                     ],
                 }
                 Cause::WorkflowMethod => {
                     en: [
                         "Your workflow answered 404: it does not listen for POST requests.",
                         "In n8n, a new Webhook node listens for GET.",
-                        "Set the node's HTTP Method to POST, save the workflow, and use its production URL.",
+                        "Set the node's HTTP Method to POST, publish the workflow, and use its production URL.",
                     ],
                     es: [
                         "Tu flujo respondió 404: no escucha solicitudes POST.",
                         "En n8n, un nodo Webhook nuevo escucha GET.",
-                        "Cambia el HTTP Method del nodo a POST, guarda el flujo y usa su URL de producción.",
+                        "Cambia el HTTP Method del nodo a POST, publica el flujo y usa su URL de producción.",
                     ],
                 }
                 Cause::FlowOff => {
@@ -259,6 +261,32 @@ texts! {
                         "Crea un flujo nuevo y pega su URL en este webhook.",
                     ],
                 }
+                Cause::FlowPrivate => {
+                    en: [
+                        "Microsoft answered 401: only people in your organisation may trigger this flow.",
+                        "That is how a new flow is set up.",
+                        "In the flow's trigger, set Who can trigger the flow to Anyone, and save. The flow then has \
+                         another URL. Paste that into this webhook.",
+                    ],
+                    es: [
+                        "Microsoft respondió 401: solo las personas de tu organización pueden desencadenar este flujo.",
+                        "Los flujos nuevos vienen configurados así.",
+                        "En el desencadenador del flujo, elige Cualquiera en Quién puede desencadenar el flujo y guarda. \
+                         El flujo tendrá otra URL. Pégala en este webhook.",
+                    ],
+                }
+                Cause::ScenarioQueueFull => {
+                    en: [
+                        "Your automation tool answered 400: the queue of this webhook is full.",
+                        "In Make, the scenario is probably turned off, or your organisation has run out of credits.",
+                        "Turn the scenario on, or add credits. It then processes what it has queued.",
+                    ],
+                    es: [
+                        "Tu herramienta de automatización respondió 400: la cola de este webhook está llena.",
+                        "En Make, es probable que el escenario esté desactivado o que tu organización no tenga créditos.",
+                        "Activa el escenario o añade créditos. Entonces procesará lo que tiene en la cola.",
+                    ],
+                }
                 Cause::OtherFormat => {
                     en: [
                         "The chat service answered {status} to a format that it cannot show.",
@@ -273,16 +301,16 @@ texts! {
                 }
                 Cause::UnsupportedChat => {
                     en: [
-                        "Google Chat answered {status}: it is not supported.",
-                        "It only takes messages in its own format, which we do not send.",
+                        "The chat service answered {status} and refused the message: it is not supported.",
+                        "Google Chat, Lark, DingTalk and WeCom only take messages in their own formats, which we do not send.",
                         "Use the URL of a Slack, Microsoft Teams or Discord channel, or of an automation tool that posts \
-                         to Google Chat.",
+                         to your chat.",
                     ],
                     es: [
-                        "Google Chat respondió {status}: no es compatible.",
-                        "Solo admite mensajes en su propio formato, que no enviamos.",
+                        "El servicio de chat respondió {status} y rechazó el mensaje: no es compatible.",
+                        "Google Chat, Lark, DingTalk y WeCom solo admiten mensajes en sus propios formatos, que no enviamos.",
                         "Usa la URL de un canal de Slack, Microsoft Teams o Discord, o la de una herramienta de \
-                         automatización que publique en Google Chat.",
+                         automatización que publique en tu chat.",
                     ],
                 }
                 Cause::ChannelRevoked => {
@@ -421,6 +449,20 @@ texts! {
                         "Haz que responda {success} de inmediato o reduce el máximo de eventos por solicitud del webhook.",
                     ],
                 }
+                Cause::PreviousSecret => {
+                    en: [
+                        "Your server answered {status} during a rotation of the signing secret.",
+                        "It probably checks X-Webhook-Signature with the new secret. The previous secret makes that \
+                         signature until the rotation is finished.",
+                        "If your server has the new secret, finish the rotation. If not, read its response.",
+                    ],
+                    es: [
+                        "Tu servidor respondió {status} durante una rotación del secreto de firma.",
+                        "Es probable que compruebe X-Webhook-Signature con el secreto nuevo. Esa firma se hace con el \
+                         secreto anterior hasta que finaliza la rotación.",
+                        "Si tu servidor tiene el secreto nuevo, finaliza la rotación. Si no, lee su respuesta.",
+                    ],
+                }
                 Cause::BadRequest => {
                     en: [
                         "Your server answered {status}: it refused the content of the event.",
@@ -437,12 +479,14 @@ texts! {
                     en: [
                         "Your server answered 401: it did not accept the credentials or the signature.",
                         "A password, key or signing secret has probably changed on one side only.",
-                        "Compare the webhook's credentials, headers and signing secret with those that your server expects.",
+                        "Compare the webhook's credentials, headers and signing secret with those that your server expects. \
+                         Check the signature against the raw bytes of the body, or events with accents fail.",
                     ],
                     es: [
                         "Tu servidor respondió 401: no aceptó las credenciales o la firma.",
                         "Es probable que una contraseña, una clave o el secreto de firma haya cambiado solo en un lado.",
-                        "Compara las credenciales, los encabezados y el secreto de firma del webhook con los que espera tu servidor.",
+                        "Compara las credenciales, los encabezados y el secreto de firma del webhook con los que espera tu \
+                         servidor. Comprueba la firma con los bytes originales del cuerpo, o fallarán los eventos con tildes.",
                     ],
                 }
                 Cause::Forbidden => {

@@ -183,20 +183,20 @@ fn each_built_in_type_has_a_message_in_both_languages() {
     let both = KNOWN_EVENT_TYPES
         .iter()
         .flat_map(|it| ["en", "es"].map(|locale| words(&types, locale, it.event_type, it.sample)));
-    let expected = r#"Conversation closed | Bo Tan closed the conversation with Ana Lim | Summary: Bought the yearly plan
-Conversación cerrada | Bo Tan cerró la conversación con Ana Lim | Resumen: Bought the yearly plan
+    let expected = r#"Conversation closed | Bo Peña closed the conversation with Ana Lim | Summary: Bought the yearly plan
+Conversación cerrada | Bo Peña cerró la conversación con Ana Lim | Resumen: Bought the yearly plan
 New contact | Ana Lim | +60123456789 · ana@customer.test
 Nuevo contacto | Ana Lim | +60123456789 · ana@customer.test
-New outgoing message | Bo Tan to Ana Lim on Facebook: "hello"
-Nuevo mensaje saliente | Bo Tan a Ana Lim por Facebook: "hello"
+New outgoing message | Bo Peña to Ana Lim on Facebook: "hello"
+Nuevo mensaje saliente | Bo Peña a Ana Lim por Facebook: "hello"
 New incoming message | Ana Lim on Facebook: "hi"
 Nuevo mensaje entrante | Ana Lim por Facebook: "hi"
 Contact updated | Ana Lim | +60123456789 · ana@customer.test
 Contacto actualizado | Ana Lim | +60123456789 · ana@customer.test
-Conversation opened | Ana Lim: "hello" | Assigned to Bo Tan
-Conversación abierta | Ana Lim: "hello" | Asignada a Bo Tan
-Contact assignee updated | Ana Lim is assigned to Bo Tan
-Asignación de contacto actualizada | Bo Tan atiende ahora a Ana Lim
+Conversation opened | Ana Lim: "hello" | Assigned to Bo Peña
+Conversación abierta | Ana Lim: "hello" | Asignada a Bo Peña
+Contact assignee updated | Ana Lim is assigned to Bo Peña
+Asignación de contacto actualizada | Bo Peña atiende ahora a Ana Lim
 Contact tag updated | "vip" was added to Ana Lim
 Etiqueta de contacto actualizada | Se añadió "vip" a Ana Lim
 New comment | About Ana Lim: "Please call back @Bo" | Video

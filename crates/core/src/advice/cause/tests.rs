@@ -33,6 +33,12 @@ fn answers_to_events_that_look_alike_have_their_own_causes() {
         (SERVER, 202, "sg-captcha: challenge", "", Cause::BotFilter),
         (SERVER, 403, "cf-mitigated: challenge", PAGE, Cause::BotFilter),
         (SERVER, 429, "x-vercel-mitigated: challenge", PAGE, Cause::BotFilter),
+        (SERVER, 202, "", "<div class=\"g-recaptcha\">", Cause::BotFilter),
+        (SERVER, 202, "", r#"{"text": "a captcha"}"#, Cause::Queued),
+        (SERVER, 503, "", "<h1>Checking your browser</h1>", Cause::BotFilter),
+        (SERVER, 404, "", "<html><script src=\"/recaptcha/api.js\">", Cause::NotFound),
+        (SERVER, 400, "", "Queue is full.", Cause::ScenarioQueueFull),
+        (FLOW, 401, "", "DirectApiAuthorizationRequired", Cause::FlowPrivate),
         (SERVER, 403, "", PAGE, Cause::Forbidden),
         (SERVER, 404, "", PAGE, Cause::NotFound),
         (SERVER, 503, "", PAGE, Cause::Gateway),
@@ -125,6 +131,11 @@ fn a_delivery_to_something_that_swallows_events_needs_a_repair() {
         (SCRIPT, 302, TO_OUTPUT, PAGE, Cause::Delivered),
         (trial, 200, "", r#"{"message":"Workflow was started"}"#, Cause::TrialUrl),
         (trial, 200, "", "ok", Cause::Delivered),
+        (SERVER, 200, "", "<html>Please wait while your request is being verified", Cause::BotFilter),
+        ("https://oapi.dingtalk.com/robot/send", 200, "", r#"{"errcode":40035}"#, Cause::UnsupportedChat),
+        ("https://oapi.dingtalk.com/robot/send", 200, "", r#"{"errcode":0}"#, Cause::Delivered),
+        (SERVER, 200, "", r#"{"code": 19002, "msg": "params error, msg_type need"}"#, Cause::UnsupportedChat),
+        (SERVER, 200, "", r#"{"code": 200, "msg": "ok"}"#, Cause::Delivered),
     ] {
         let exchange = Exchange { outcome: Outcome::Delivered, ..refused(url, status, headers, body) };
         assert_eq!(cause(&exchange), expected, "{url} {status} {headers} {body}");

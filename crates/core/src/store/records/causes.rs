@@ -1,4 +1,4 @@
-//! What an endpoint's records mean for its [advice](crate::advice), and the two kinds of answer whose cause changes what
+//! What an endpoint's records mean for its [advice](crate::advice), and the kinds of answer whose cause changes what
 //! delivery does.
 
 use super::{Attempt, AttemptRow, Config, Endpoint};
@@ -20,6 +20,7 @@ impl AttemptRow {
         };
         Exchange {
             sent,
+            is_rotating: self.signed_by.oldest != self.signed_by.newest,
             headers: &self.response_headers,
             body: &self.excerpt,
             remark: self.remarks.first(),
@@ -70,20 +71,26 @@ impl Config {
         attempt.row.config_version > previous.until_version
     }
 
-    /// Whether an attempt counts as delivered. A Google script redirects both when it has run and when it is private, so an
-    /// owner who accepts the first would otherwise lose events to the second.
+    /// Whether an attempt counts as delivered. A 200 always does. Another accepted status does not if a bot filter has sent
+    /// it, or a Google script that is private: it also redirects when it has run, which is why its owner accepts that.
     pub fn outcome_of(&self, attempted: &FinishedAttempt, success: SuccessRule) -> Outcome {
         let outcome = attempted.result.outcome(success);
         let status = attempted.status();
-        if outcome != Outcome::Delivered || !matches!(status, Some(300..=399)) {
+        if outcome != Outcome::Delivered || status == Some(200) {
             return outcome;
         }
-        let exchange =
-            Exchange { url: &self.url, headers: &attempted.response_headers, ..Exchange::new(outcome, status) };
-        match known_answers::look_up(&exchange) {
-            Cause::PrivateScript => Outcome::Failed(FailureReason::Status),
-            _ => outcome,
+        let exchange = Exchange {
+            url: &self.url,
+            headers: &attempted.response_headers,
+            body: attempted.excerpt(),
+            ..Exchange::new(outcome, status)
+        };
+        let is_redirect = matches!(status, Some(300..=399));
+        let is_private_script = is_redirect && known_answers::look_up(&exchange) == Cause::PrivateScript;
+        if is_private_script || known_answers::is_challenge(&exchange) {
+            return Outcome::Failed(FailureReason::Status);
         }
+        outcome
     }
 
     /// What a failure says about the endpoint. A closed channel counts as 410, so that it does not use up the error quota.
