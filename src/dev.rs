@@ -205,6 +205,7 @@ async fn demo(options: &Options, address: SocketAddr) -> anyhow::Result<()> {
         policy: Arc::new(timing.policy.clone()),
         public_url: Some(public_url.clone()),
         platform: recadero_api::ConsoleOptions::default().name,
+        clock: clock.clone(),
     };
     let emails = EmailCapture::new(writer.clone(), terminal);
     let curl = Curl {

@@ -424,7 +424,7 @@ pub(crate) fn components(
     let sender = HttpSender::new(&options, Arc::new(egress.guard.clone()), Arc::new(lookup), clock.clone())
         .map_err(|error| ConfigError::new("ca-file", error))?;
     let sender: Arc<dyn Sender> = Arc::new(sender.with_names_of(settings.policy.signature.as_deref()));
-    let writer = email_writer(settings, store.clone());
+    let writer = email_writer(settings, store.clone(), clock.clone());
     let egress = Egress::new(sender, store.clone(), clock.clone(), &settings.policy);
     let notice_urls = UrlChannel::all(&writer, &egress.sender, &clock);
     let mail = settings
@@ -434,9 +434,9 @@ pub(crate) fn components(
     Ok(Components { store, broker, publisher, mail, notice_urls, egress, clock, telemetry })
 }
 
-pub(crate) fn email_writer(settings: &Settings, store: Arc<dyn Store>) -> EmailWriter {
+pub(crate) fn email_writer(settings: &Settings, store: Arc<dyn Store>, clock: Clock) -> EmailWriter {
     let (policy, public_url) = (Arc::new(settings.policy.clone()), settings.public_url.clone());
-    EmailWriter { store, policy, public_url, platform: settings.console.name.clone() }
+    EmailWriter { store, policy, public_url, platform: settings.console.name.clone(), clock }
 }
 
 pub(crate) fn app_options(settings: &Settings, name: String) -> app::Options {

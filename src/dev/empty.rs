@@ -120,7 +120,7 @@ async fn run_service(
     let broker = Arc::new(LocalBroker::new(&settings.amqp.topology.exchange));
     let mut components =
         components(raw, &settings, store.clone(), broker.clone(), broker.clone(), Telemetry::new(sinks))?;
-    components.mail = Some(Arc::new(EmailPrinter(email_writer(&settings, store))));
+    components.mail = Some(Arc::new(EmailPrinter(email_writer(&settings, store, components.clock.clone()))));
     let (store, telemetry) = (components.store.clone(), components.telemetry.clone());
     let archive = archive_in_memory(store, &settings.policy, settings.event_types.clone(), telemetry);
     let routes = public_port::routes(api_parts(&settings, &components, broker, Some(archive.clone())));

@@ -44,6 +44,7 @@ async fn creating_an_endpoint_returns_201_with_its_id_and_secret(kind: StoreKind
         "health": {
             "state": "ok", "detail": null, "next_attempt_at": null, "backlog_seconds": null, "overloaded": false,
         },
+        "report": {"state": "new", "cause": null, "explanation": null, "next_step": "test"},
         "backlog": {"events": 0, "oldest_at": null}, "last_attempt": null,
         "secret_overlap_until": null,
         "created_at": "2026-01-01T00:00:00.000Z", "updated_at": "2026-01-01T00:00:00.000Z",

@@ -452,8 +452,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::SlowsAtLowestPace,
         file: "crates/core/src/settings/pace.rs",
-        correct: "start.pace > 1",
-        wrong: "start.pace = start.pace.max(2);
+        correct: "ramp.pace > 1",
+        wrong: "ramp.pace = ramp.pace.max(2);
                 true",
     },
     Patch {
@@ -471,13 +471,14 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::AnyFailureHalvesPace,
         file: "crates/memory/src/store/state/health.rs",
-        correct: "self.health.pace.found().is_none()",
-        wrong: "true",
+        correct: "pace.record_failure(now_ms)",
+        wrong: "let _ = recadero_core::settings::found_pace::Throttling { at_ms: now_ms, ..Default::default() }
+            .record_429(pace, 0, now_ms);",
     },
     Patch {
         bug: Bug::AbruptStart,
         file: "crates/core/src/settings/pace.rs",
-        correct: "self.start.map(|start| start.pace)",
+        correct: "self.ramp.map(|ramp| ramp.pace)",
         wrong: "None",
     },
     Patch {
@@ -598,12 +599,24 @@ const PATCHES: &[Patch] = &[
         bug: Bug::WarnsOfDelayEarly,
         file: "crates/core/src/reporting/delay_warnings.rs",
         correct: "self.behind_ms >= LONG_DELAY_MS",
-        wrong: "self.behind_ms + DELAY_PERIOD_MS >= LONG_DELAY_MS",
+        wrong: "self.behind_ms + 10 * DELAY_LOOK_MS >= LONG_DELAY_MS",
     },
     Patch {
         bug: Bug::WarnsOfDelayAgain,
         file: "crates/core/src/reporting/delay_warnings.rs",
         correct: "self.warned_ms + DROP_WARNING_INTERVAL_MS <= now_ms",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::SwallowsInSilence,
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "self.commit.is_swallowed()",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::WarnsOfSwallowingAgain,
+        file: "crates/core/src/reporting/swallowed.rs",
+        correct: "previous.warned_ms + DROP_WARNING_INTERVAL_MS <= now_ms",
         wrong: "true",
     },
     Patch {

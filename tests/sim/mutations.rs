@@ -71,6 +71,7 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             (24_000, Action::StoreOutage { for_ms: 20_000 }),
         ],
         Bug::ExcludedIdRemembered => return Some(crate::regressions::published_again_with_the_plan()),
+        Bug::SwallowsInSilence | Bug::WarnsOfSwallowingAgain => return Some(crate::regressions::bot_filter()),
         Bug::WarnsOfDelayEarly | Bug::WarnsOfDelayAgain => return Some(crate::regressions::long_delay()),
         Bug::SlowsAtLowestPace => return Some(crate::regressions::enabled_too_early()),
         Bug::PacesAtFirst429 | Bug::FindsNoPace | Bug::AnyFailureHalvesPace => {
@@ -201,6 +202,8 @@ bugs! {
     warns_of_filling_again WarnsOfFillingAgain 3,
     warns_of_delay_early WarnsOfDelayEarly 0,
     warns_of_delay_again WarnsOfDelayAgain 0,
+    swallows_in_silence SwallowsInSilence 0,
+    warns_of_swallowing_again WarnsOfSwallowingAgain 0,
     conditions_ignored ConditionsIgnored 31,
     erasure_leaves_waiting ErasureLeavesWaiting 16,
     evicts_before_history EvictsBeforeHistory 23,

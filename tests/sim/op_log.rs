@@ -3,6 +3,7 @@
 //!
 //! [`replay`]: crate::replay
 
+use recadero_core::reporting::delay_warnings::Finding;
 use recadero_core::store::short_forms::ShortForms;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
@@ -44,6 +45,7 @@ pub enum Op {
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
     WarnBehind(EvictionCandidate),
+    RecordDelay(WorkspaceId, EndpointId, Finding),
     CutHistory(EvictionCandidate, HistoryKind),
     Notices(Partition, usize),
     Settle(Partition, String, Channel, NoticeResult),
@@ -132,6 +134,9 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         }
         Op::Evict(candidate, bytes) => format_evicted(&store.evict(candidate, *bytes).await),
         Op::EvictBehind(candidate, bytes) => format_evicted(&store.evict_behind(candidate, *bytes).await),
+        Op::RecordDelay(workspace, endpoint, finding) => {
+            format_reply(&store.record_delay(workspace, endpoint, *finding).await)
+        }
         Op::WarnBehind(candidate) => format_reply(&store.warn_behind(candidate).await),
         Op::CutHistory(candidate, kind) => format_cut(&store.cut_history(candidate, *kind).await),
         Op::Notices(partition, limit) => format_notices(&store.lease_notices(*partition, *limit).await),

@@ -63,6 +63,8 @@ pub enum Behaviour {
     },
     /// This status for half of the requests, at random.
     FailsHalf(u16),
+    /// Status 200 with the challenge of a bot filter.
+    Challenges,
 }
 
 /// How a receiver fails a request.
@@ -199,6 +201,9 @@ impl Sender for Client {
             let (status, delay) = response(behaviour, process);
             let remaining = timeout.saturating_sub(start.elapsed());
             let status = status.filter(|_| delay < remaining);
+            if behaviour == Behaviour::Challenges && status.is_some() {
+                trace.record(TraceEvent::RequestChallenged { endpoint: endpoint.clone() });
+            }
             trace.record(if status == Some(200) {
                 TraceEvent::RequestAccepted { endpoint, events: events.into_iter().map(|(id, _)| id).collect() }
             } else {
@@ -228,6 +233,9 @@ impl Sender for Client {
             batch: label,
         });
         let answer = match status {
+            Some(status) if behaviour == Behaviour::Challenges => {
+                AttemptResult::Response { status, excerpt: "Verify you are human".to_owned() }
+            }
             Some(status) => AttemptResult::Response { status, excerpt: String::new() },
             None if behaviour == Behaviour::RefusesConnections => {
                 AttemptResult::Failed { reason: FailureReason::Connect, detail: "refused".to_owned() }
@@ -298,6 +306,7 @@ fn response(behaviour: Behaviour, process: &Process) -> (Option<u16>, Duration) 
         Behaviour::Resets => (None, quick),
         Behaviour::TooLate => (Some(200), Duration::from_millis(5_000 + process.random(3_000))),
         Behaviour::Healthy
+        | Behaviour::Challenges
         | Behaviour::Flaps(_)
         | Behaviour::RefusesConnections
         | Behaviour::RefusesEvent { .. }

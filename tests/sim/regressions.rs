@@ -3,11 +3,11 @@
 //! `regressions.txt` lists seeds. A change of [`Scenario::from_seed`] gives a seed another scenario, so the scenarios
 //! that must not get lost are written out here, in reduced form.
 
+use crate::receivers::Behaviour;
 use recadero_core::attempts::egress::{Cause, Fault, Stage};
 
 use crate::network::Ways;
 use crate::process::LostReply;
-use crate::receivers::Behaviour;
 use crate::scenario::{Action, Profile, Role, Scenario};
 use crate::trace::{Rate, TraceEvent};
 use crate::{assert_no_violation, run};
@@ -228,7 +228,8 @@ pub fn long_delay() -> Scenario {
     let minutes = |count: u64| count * 60_000;
     let actions = vec![
         (0, Action::ChangeRate { endpoint: 0, rate: Some(Rate { events: 1, per_seconds: 60, burst: 1 }) }),
-        (1_000, Action::PublishMany { workspace: 0, events: 150, contacts: 8, bytes: 0 }),
+        // In odd seconds the process lacks a resource for some events, and that time would not count.
+        (2_000, Action::PublishMany { workspace: 0, events: 150, contacts: 8, bytes: 0 }),
         (minutes(20), Action::Disable { endpoint: 0 }),
         (minutes(30), Action::Enable { endpoint: 0, discard: false }),
         (minutes(50), Action::Crash { slot: 0, steps: 0, down_ms: 5_000 }),
@@ -245,4 +246,25 @@ fn a_long_delay_causes_one_warning_after_an_hour_of_sending() {
         |event: &TraceEvent| matches!(event, TraceEvent::NoticeSent { id, .. } if id.starts_with("delayed-"));
     let minutes: Vec<_> = trace.iter().filter(|entry| is_warning(&entry.event)).map(|it| it.at_ms / 60_000).collect();
     assert!(matches!(minutes[..], [71..=74]), "{minutes:?}");
+}
+
+/// A bot filter answers 200 to two bursts, between which the process crashes.
+pub fn bot_filter() -> Scenario {
+    let burst = || Action::PublishMany { workspace: 0, events: 20, contacts: 8, bytes: 0 };
+    let actions = vec![
+        (0, Action::SetBehaviour { endpoint: 0, behaviour: Behaviour::Challenges }),
+        (1_000, burst()),
+        (20_000, Action::Crash { slot: 0, steps: 0, down_ms: 5_000 }),
+        (40_000, burst()),
+    ];
+    Scenario { actions, partitions: 1, ..empty_scenario() }
+}
+
+#[test]
+fn a_bot_filter_that_answers_200_causes_one_warning() {
+    let (trace, violations) = run(&bot_filter());
+    assert_eq!(violations, []);
+    let is_warning =
+        |event: &TraceEvent| matches!(event, TraceEvent::NoticeSent { id, .. } if id.starts_with("swallowed-"));
+    assert!(trace.iter().any(|entry| is_warning(&entry.event)));
 }

@@ -20,7 +20,7 @@ use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero_core::process::roles::Census;
 use recadero_core::reporting::audit::AuditEntry;
-use recadero_core::reporting::loss::Loss;
+use recadero_core::reporting::delay_warnings::Finding;
 use recadero_core::reporting::notice::{Channel, DropReason};
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
@@ -44,6 +44,7 @@ use recadero_core::store::moves::MoveStep;
 use recadero_core::store::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};
 use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};
 use recadero_core::store::outbox::{LeasedNotice, NoticeResult};
+use recadero_core::store::overview::Attention;
 use recadero_core::store::overview::Overview;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::StatusChange;
@@ -405,6 +406,12 @@ impl SimStore {
         reply
     }
 
+    async fn record_delay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, finding: Finding) -> Result<()> {
+        let reply = self.memory.record_delay(workspace, endpoint, finding).await;
+        self.op_log.record(|| (Op::RecordDelay(workspace.clone(), endpoint.clone(), finding), format_reply(&reply)));
+        reply
+    }
+
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
         if self.borrowers.is_some() && kind == HistoryKind::Deliveries {
             self.trace_memory().await;
@@ -726,6 +733,10 @@ impl MaintenanceStore for Connection {
         self.process.call(self.store.warn_behind(candidate)).await
     }
 
+    async fn record_delay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, finding: Finding) -> Result<()> {
+        self.process.call(self.store.record_delay(workspace, endpoint, finding)).await
+    }
+
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
         self.process.call(self.store.cut_history(candidate, kind)).await
     }
@@ -960,6 +971,12 @@ impl QueryStore for Connection {
     async fn overview(&self, limit: usize) -> Result<Overview> {
         self.memory().overview(limit).await
     }
+    async fn attention(&self) -> Result<Readable<Attention>> {
+        self.memory().attention().await
+    }
+    async fn endpoints_across(&self, endpoints: &[(WorkspaceId, EndpointId)]) -> Result<Vec<(WorkspaceId, Endpoint)>> {
+        self.memory().endpoints_across(endpoints).await
+    }
     async fn token_generation(&self, workspace: &WorkspaceId) -> Result<u64> {
         self.memory().token_generation(workspace).await
     }
@@ -1084,9 +1101,6 @@ impl QueryStore for Connection {
     }
     async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>> {
         self.memory().resolve_external_ids(workspace, ids).await
-    }
-    async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
-        self.memory().loss(workspace, endpoint).await
     }
     async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>> {
         self.memory().progress(workspace, endpoint).await

@@ -347,6 +347,10 @@ pub enum TraceEvent {
         endpoint: String,
         events: Vec<String>,
     },
+    /// That was only a bot filter.
+    RequestChallenged {
+        endpoint: String,
+    },
     /// A receiver does not. `head` is the first event of the request.
     RequestFailed {
         endpoint: String,

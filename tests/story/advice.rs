@@ -5,6 +5,7 @@
 
 mod customer;
 mod imitations;
+mod reports;
 mod situations;
 
 use self::customer::Customer;

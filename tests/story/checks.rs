@@ -9,6 +9,8 @@ mod api;
 mod commands;
 #[path = "checks/console.rs"]
 mod console;
+#[path = "checks/report.rs"]
+pub mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -28,6 +30,11 @@ pub trait FrontEnds {
     async fn output(&self, arguments: &[&str]) -> String;
 
     fn now(&self) -> SystemTime;
+
+    /// The text that a warning about an endpoint would have now, if the test can ask for one.
+    async fn mail(&self, _workspace: &str, _endpoint: &str) -> Option<String> {
+        None
+    }
 
     /// `None` for a 404.
     async fn found(&self, path: &str) -> Option<String> {
@@ -144,6 +151,7 @@ pub async fn compare(site: &impl FrontEnds, truth: &Truth, sample: &[String], ru
     if runs_commands {
         comparison.commands(&sample[0]).await;
     }
+    report::compare(site, &truth.workspace, &truth.endpoint, runs_commands, &mut comparison.findings).await;
     comparison.findings
 }
 

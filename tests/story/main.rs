@@ -54,6 +54,7 @@ fn what_is_said_about_events_is_what_happened() {
         outage::RECOVERY_MAIL,
         checks::HELD_IS_NOT_DROPPED,
         checks::AUTOMATIC_TRY,
+        checks::report::ON_STAFF_PAGE,
         owner::ONLY_DROPPED,
         owner::CONFIRMED_COUNT,
         owner::BUTTON_COUNT,

@@ -12,8 +12,10 @@ use recadero::config::ServeOptions;
 use recadero::{app, public_port};
 use recadero_api::{AdminTokens, WorkspaceTokens, serve};
 use recadero_archive::{Archive, Parts, Storage};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::process::clock::{Clock, TimeSource};
+use recadero_core::reporting::notice::{Notice, NoticeKind, WarningCause};
 use recadero_core::store::Store;
 use recadero_core::webhook::Sender;
 use recadero_delivery::egress::Egress;
@@ -71,8 +73,13 @@ impl Site {
         let receivers = Arc::new(Receivers { store: store.clone(), by_endpoint: Mutex::default() });
         let sender = sender.unwrap_or_else(|| receivers.clone());
         let public_url = settings.public_url.clone();
-        let writer =
-            EmailWriter { store: store.clone(), policy: policy.clone(), public_url, platform: "Shop".to_owned() };
+        let writer = EmailWriter {
+            store: store.clone(),
+            policy: policy.clone(),
+            public_url,
+            platform: "Shop".to_owned(),
+            clock: clock.clone(),
+        };
         let mailbox = Arc::new(Mailbox { writer, mails: Mutex::default() });
         let archive = policy.archive.map(|rules| {
             Arc::new(Archive::new(Parts {
@@ -196,6 +203,22 @@ impl FrontEnds for Site {
         // Virtual time stands still while a blocking task runs.
         let output = spawn_blocking(move || command.output().unwrap()).await.unwrap();
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    }
+
+    async fn mail(&self, workspace: &str, endpoint: &str) -> Option<String> {
+        let notice = Notice {
+            id: "warning".to_owned(),
+            kind: NoticeKind::Warning,
+            at_ms: self.clock.unix_ms(),
+            workspace: WorkspaceId::trusted(workspace),
+            endpoint: EndpointId::trusted(endpoint),
+            event: None,
+            reason: "expiring".to_owned(),
+            cause: Some(WarningCause::Expiring),
+            count: None,
+            audit: None,
+        };
+        self.mailbox.writer.write(&notice).await.unwrap().map(|(_, mail)| mail.text)
     }
 
     fn now(&self) -> SystemTime {

@@ -24,21 +24,20 @@ use crate::request::path::{EndpointPath, WorkspacePath};
 use crate::{Caller, Code, Problem, ProblemReason, Service, UrlAccess, audit, problem};
 
 pub mod across;
-mod advice;
+pub mod attention;
 mod chat;
 pub mod check;
 pub mod create;
 pub mod destination;
 pub(crate) mod egress_outage;
 mod export;
-pub mod forecast;
-pub mod health;
+mod health;
 pub mod import;
-pub mod lag;
 pub mod lost;
 pub mod matching;
 pub mod public_key;
 mod put;
+mod report;
 mod requests;
 pub(crate) mod restored_ids;
 pub mod rotate;
@@ -49,6 +48,8 @@ pub mod update;
 pub(crate) mod url_access;
 mod verification;
 
+pub use recadero_history::Depth;
+pub use report::Reported;
 pub use shown::EndpointView;
 pub use switch::Enabled;
 pub(crate) use switch::SWITCHES;
@@ -115,7 +116,10 @@ pub async fn list(
             service.endpoints_among(access, &workspace, id.as_slice()).await?
         }
     };
-    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &service, &caller))))
+    let endpoints = endpoints.into_iter().map(|endpoint| (workspace.clone(), endpoint)).collect();
+    let reported = service.with_reports(access, endpoints).await;
+    let view = |it: Reported| EndpointView::of(it.endpoint, &it.report, &service, &caller);
+    Ok(Json(Page::of(reported, limit, |it| cursor(&it.endpoint), view)))
 }
 
 /// The position of an endpoint in the list, as a cursor contains it.
@@ -145,20 +149,14 @@ pub async fn get(
     at: EndpointPath,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
-    let lost = service.lost(&at.workspace, &endpoint).await?;
-    let forecast = service.forecast(&at.workspace, &endpoint).await?;
-    let lag = service.lag(&at.workspace, &endpoint, forecast).await;
+    let report = service.report(UrlAccess::MASKED, &at.workspace, &endpoint, Depth::Full).await;
     let discard = service.discard(&at.workspace, &endpoint).await?;
-    let mut view = EndpointView::tagged(endpoint, &service, &caller);
-    view.body.lost = lost.map(lost::LostView::new);
+    let version = endpoint.config.version;
+    let mut view = Tagged { version, body: EndpointView::of(endpoint, &report, &service, &caller) };
+    view.body.lost = report.missing.lost.map(lost::LostView::new);
+    view.body.health.add_outlook(&report);
     if let Some(discard) = discard {
         view.body.health.add_discard(discard);
-    }
-    if let Some(forecast) = forecast {
-        view.body.health.add_forecast(forecast);
-    }
-    if let Some(lag) = lag {
-        view.body.health.add_remedies(lag);
     }
     Ok(view)
 }
@@ -244,7 +242,7 @@ pub async fn enable(
             .enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, enable.backlog)?)
             .await?;
         let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
-        let mut view = EndpointView::tagged(endpoint, &service, &caller);
+        let mut view = EndpointView::tagged(&at.workspace, endpoint, &service, &caller).await;
         view.body.add_handover(removed);
         return Ok((StatusCode::OK, view));
     }
@@ -255,7 +253,7 @@ pub async fn enable(
     let enabled = service.enable_endpoint(&at.workspace, &at.endpoint, backlog).await;
     let enabled = enabled.map_err(|problem| problem.for_caller(&caller))?;
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
-    let mut view = EndpointView::tagged(endpoint, &service, &caller);
+    let mut view = EndpointView::tagged(&at.workspace, endpoint, &service, &caller).await;
     if enabled.is_pending {
         view.body.health.add_discard(Discard { enables: true });
     }
@@ -304,7 +302,7 @@ pub async fn disable(
 ) -> Result<Tagged<EndpointView>, Problem> {
     service.disable_endpoint(&at.workspace, &at.endpoint).await?;
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::tagged(endpoint, &service, &caller))
+    Ok(EndpointView::tagged(&at.workspace, endpoint, &service, &caller).await)
 }
 
 /// Whether the receiver at a changed URL has to answer a challenge, if the operator requires verified URLs.

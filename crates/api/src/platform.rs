@@ -43,7 +43,7 @@ impl Service {
         types.unwrap_or_default()
     }
 
-    /// The totals, and at most `limit` endpoints of each kind that needs attention.
+    /// The totals, and at most `limit` endpoints with the largest backlogs and with the oldest.
     pub async fn overview(&self, limit: usize, omissions: &Omissions) -> Result<Overview, Problem> {
         let overview = self.store.overview(limit).await?;
         omissions.include(overview.is_incomplete);

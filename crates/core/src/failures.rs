@@ -1,10 +1,5 @@
 //! The failed attempts of an endpoint and their causes, which e-mails and the console show.
 
-mod advice;
-mod quota_shares;
-
-pub use self::advice::{Advice, Circumstances, Findings};
-pub use self::quota_shares::QuotaShares;
 use crate::attempts::attempt::{FailureReason, Outcome};
 use crate::ids::{EndpointId, WorkspaceId};
 use crate::process::clock::millis;

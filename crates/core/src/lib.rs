@@ -74,6 +74,7 @@ mod names;
 pub mod observe;
 pub mod parsing;
 pub mod process;
+pub mod report;
 pub mod reporting;
 pub mod routing;
 pub mod security;

@@ -175,6 +175,10 @@ pub enum Bug {
     WarnsOfDelayEarly,
     /// The owner is warned of a delay more often than once a day.
     WarnsOfDelayAgain,
+    /// The owner is not told that a bot filter swallows events.
+    SwallowsInSilence,
+    /// The owner is told so for every event.
+    WarnsOfSwallowingAgain,
     /// Events are sent although they do not fulfil the endpoint's condition.
     ConditionsIgnored,
     /// Waiting events are sent although the data of their contact was erased.

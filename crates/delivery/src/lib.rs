@@ -90,6 +90,7 @@ impl Deliverer {
         let delays = context.delays.clone();
         let maintenance = tokio::spawn(maintenance::run(
             self.options.partitions,
+            context.policy.clone(),
             self.components.clone(),
             self.members.clone(),
             self.waker.clone(),

@@ -8,6 +8,7 @@
 //! - **The sweep** visits all endpoints, at a fixed rate: a few in every round, a hundred thousand within an hour. It repairs
 //!   lanes. It [rests](sweep_rest) while nothing changes.
 //! - **Moves.** A visit finds events that wait in lanes from before a change of `lanes`, and [`Moves`] takes them to the new ones.
+//! - **Delays.** A visit finds backlogs that are late, and the pass over what is due [looks at them](late_backlogs).
 //! - **Memory.** The sweep also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
 //!   between the rounds. The sweep hurries when memory gets short, and more so while more has to be freed than is known.
 //!
@@ -26,6 +27,7 @@
 //!   seconds per thousand.
 //! - The sweep speeds up if a partition has no schedule or the limits have changed, so neither case needs a migration.
 
+mod late_backlogs;
 mod sweep_rest;
 mod walk;
 
@@ -36,6 +38,7 @@ use std::time::Duration;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::maintenance::{MaintenanceStep, PartitionStats};
@@ -82,6 +85,7 @@ const RACING_PAUSE: Duration = Duration::from_millis(10);
 /// Runs maintenance until `stop`.
 pub async fn run(
     partitions: u16,
+    policy: Arc<Policy>,
     components: Components,
     members: Arc<Members>,
     waker: Waker,
@@ -89,11 +93,12 @@ pub async fn run(
     stop: CancellationToken,
 ) {
     let cut = memory.cut_deliveries(stop.clone());
-    tokio::join!(biased; cut, run_rounds(partitions, components, members, waker, memory, stop));
+    tokio::join!(biased; cut, run_rounds(partitions, policy, components, members, waker, memory, stop));
 }
 
 async fn run_rounds(
     partitions: u16,
+    policy: Arc<Policy>,
     components: Components,
     members: Arc<Members>,
     waker: Waker,
@@ -106,6 +111,7 @@ async fn run_rounds(
         moves: Moves::new(components.clone(), waker.clone(), stop.clone()),
         urgency: Urgency::default(),
         components,
+        policy,
         waker,
         partitions,
         due: Walk::starting_at(Partition(0)),
@@ -147,6 +153,7 @@ async fn run_rounds(
 
 struct Maintenance {
     components: Components,
+    policy: Arc<Policy>,
     waker: Waker,
     /// The number of partitions of the store.
     partitions: u16,
@@ -321,6 +328,9 @@ impl Maintenance {
         }
         if !step.ready.is_empty() {
             self.waker.notify_ready(std::mem::take(&mut step.ready));
+        }
+        if work == Work::Due {
+            late_backlogs::look(&self.components, &self.policy, &step.late).await;
         }
         let now = self.components.clock.monotonic();
         self.walk_of(work).record(partition, &step, now);

@@ -29,7 +29,7 @@
 //! |---|---|
 //! | [`Reader::event`] | joins the [`Records`] of both sources |
 //! | [`Reader::plan_replay`] | chooses between a plan from each source |
-//! | [`Reader::reach`], [`Lost`] | compare times with the archive's [`Extent`] |
+//! | [`Reader::reach`], and a [`Reporter`] for a loss | compare times with the archive's [`Extent`] |
 //! | [`Reader::events`] | only the archive has a log of all events |
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
@@ -47,9 +47,9 @@ mod reach;
 mod reader;
 mod records;
 mod replay;
+mod reporter;
 mod search;
 mod sequence;
-mod speed;
 mod stored;
 #[cfg(test)]
 mod tests;
@@ -60,8 +60,7 @@ pub use self::event_log::Events;
 pub use self::extent::Extent;
 pub use self::filter::{DroppedFilter, Filter, StatusFilter};
 pub use self::lookup::FRONT;
-pub use self::lost::Lost;
 pub use self::reader::{Parts, Reader};
 pub use self::records::{MissingAttempts, Records};
 pub use self::replay::{FurtherBack, ReplayPlan, count_among};
-pub use self::speed::read_speed;
+pub use self::reporter::{Depth, Reporter};

@@ -4,7 +4,6 @@
 //! therefore describes the current situation. Its `Message-ID` and `Date` are those of the notice, so a repeated e-mail
 //! can be recognised.
 
-mod catching_up;
 mod confirmation;
 mod email_body;
 mod facts;
@@ -13,7 +12,8 @@ mod what_to_do;
 use std::sync::Arc;
 
 pub use email_body::EmailBody;
-use facts::{Facts, Lost};
+use facts::Facts;
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::{Notice, NoticeKind};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::notice_addresses::mail_recipients;
@@ -31,6 +31,7 @@ pub struct EmailWriter {
     pub public_url: Option<Url>,
     /// The name by which customers know the platform (`RECADERO_CONSOLE_NAME`).
     pub platform: String,
+    pub clock: Clock,
 }
 
 impl EmailWriter {
@@ -49,20 +50,19 @@ impl EmailWriter {
         if to.is_empty() {
             return Ok(None);
         }
-        Ok(Some((to, self.body(notice, &facts).await?)))
+        Ok(Some((to, self.body(notice, &facts))))
     }
 
     /// Writes the text of a notice, whether or not it has recipients.
     pub(crate) async fn text(&self, notice: &Notice) -> Result<EmailBody, StoreError> {
-        self.body(notice, &self.read_facts(notice).await?).await
+        Ok(self.body(notice, &self.read_facts(notice).await?))
     }
 
-    async fn body(&self, notice: &Notice, facts: &Facts) -> Result<EmailBody, StoreError> {
-        let lost = Lost::read(&*self.store, &self.policy, notice, facts).await?;
-        Ok(EmailBody::with_lost(notice, facts, lost, &self.policy, self.public_url.as_ref()))
+    fn body(&self, notice: &Notice, facts: &Facts) -> EmailBody {
+        EmailBody::of(notice, facts, &self.policy, self.public_url.as_ref())
     }
 
     async fn read_facts(&self, notice: &Notice) -> Result<Facts, StoreError> {
-        facts::read(&*self.store, &self.policy, &self.platform, notice).await
+        facts::read(self, notice).await
     }
 }

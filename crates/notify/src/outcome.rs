@@ -7,7 +7,7 @@ use bytes::Bytes;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
 use recadero_core::reporting::audit::{Actor, ActorKind, AuditAction, AuditEntry};
-use recadero_core::reporting::notice::{Notice, NoticeKind};
+use recadero_core::reporting::notice::{Notice, NoticeKind, WarningCause};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -49,6 +49,11 @@ pub struct Outcome<'a> {
     /// Why an endpoint was disabled (`quota`, `manual`, `gone` or `exhausted`) or enabled (`manual` or `recovered`), what its
     /// owner is warned of, or why events were dropped.
     reason: &'a str,
+    /// What has caused a warning. For the reason `dropped`, it is `drops`, `full`, `lost`, `evicted` or `swallowed`. For `behind`,
+    /// it is `delayed`, `filling` or `behind`. Other reasons are their own cause.
+    #[schema(nullable = false)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cause: Option<&'a str>,
     /// The number of dropped events. For the warning `quota`, that of failed attempts; for `behind`, that of waiting events.
     #[schema(nullable = false)]
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -155,6 +160,7 @@ pub fn example_message(kind: NoticeKind, reason: &str) -> Bytes {
         endpoint: EndpointId::trusted("ep_4f0c6a"),
         event,
         reason: reason.to_owned(),
+        cause: (kind == NoticeKind::Warning).then_some(WarningCause::Quota),
         count: (kind == NoticeKind::Warning).then_some(16),
         audit: None,
     })
@@ -169,6 +175,7 @@ pub(super) fn body(notice: &Notice) -> Bytes {
         endpoint: notice.endpoint.as_str(),
         event: notice.event.as_ref().map(|event| event.as_str()),
         reason: &notice.reason,
+        cause: notice.cause.map(WarningCause::as_str),
         count: notice.count,
     };
     serde_json::to_vec(&outcome).expect("strings and numbers are always JSON").into()

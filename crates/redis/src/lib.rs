@@ -96,6 +96,7 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::format::FORMAT_REPORTS;
 use recadero_core::store::{AppendStore, Result};
 use redis::Cmd;
 use tokio_util::sync::DropGuard;
@@ -130,8 +131,8 @@ pub struct RedisStore {
     keys: Keys,
     connections: ConnectionPool,
     policy: Arc<Policy>,
-    /// The record `policy`, without and with journals.
-    policy_arguments: [Bytes; 2],
+    /// The record `policy`, without and with journals. Each is there for the formats before and from [`FORMAT_REPORTS`].
+    policy_arguments: [[Bytes; 2]; 2],
     partitions: u16,
     encryption: Encryption,
     registration: Registration,
@@ -169,7 +170,8 @@ impl RedisStore {
     /// What the included files of a script read.
     fn context(&self) -> Context {
         let now = self.script_clock.as_ref().map_or_else(Bytes::new, |clock| clock.unix_ms().to_string().into());
-        let policy = self.policy_arguments[usize::from(self.is_archiving())].clone();
+        let has_reports = self.registration.format() >= FORMAT_REPORTS;
+        let policy = self.policy_arguments[usize::from(self.is_archiving())][usize::from(has_reports)].clone();
         Context { now, policy, frame: Bytes::new() }
     }
 

@@ -19,12 +19,16 @@ use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::reporting::delay_warnings::Finding;
 use recadero_core::store::Result;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
 use recadero_core::store::moves::{MoveProgress, MoveStep};
 use redis::{Pipeline, Value};
 
-use self::scripts::{ApplyWorkspace, CutHistory, Evict, MoveBacklog, MoveCode, Purge, PutMemoryReport, WarnBehind};
+use self::scripts::{
+    ApplyWorkspace, CutHistory, Evict, MoveBacklog, MoveCode, Purge, PutMemoryReport, ReadBacklog, RecordDelay,
+    WarnBehind,
+};
 use crate::RedisStore;
 use crate::connection::reply::{array, corrupt, number, optional_string, string};
 use crate::connection::{Connection, server_checks};
@@ -83,8 +87,18 @@ impl MaintenanceStore for RedisStore {
 
     async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
         let EvictionCandidate { workspace, endpoint, .. } = candidate;
-        Ok(self.timed(StoreOperation::Evict, self.run_on_lanes(workspace, endpoint, &WarnBehind {})).await?
-            == Some(true))
+        let warn = async {
+            if !self.run_on_lanes(workspace, endpoint, &ReadBacklog {}).await?.is_some_and(|it| it.is_behind()) {
+                return Ok(false);
+            }
+            Ok(self.run_on_lanes(workspace, endpoint, &WarnBehind {}).await? == Some(true))
+        };
+        self.timed(StoreOperation::Evict, warn).await
+    }
+
+    async fn record_delay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, finding: Finding) -> Result<()> {
+        let record = RecordDelay { is_own: finding != Finding::Blameless, is_lasting: finding == Finding::Lasting };
+        self.timed(StoreOperation::Maintain, self.run_on_lanes(workspace, endpoint, &record)).await.map(drop)
     }
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
@@ -152,7 +166,12 @@ impl RedisStore {
             if bytes == 0 || !self.may_evict(self.partition(workspace), includes_behind).await? {
                 return Ok(Evicted::default());
             }
-            let evict = Evict { limit: DROPS_PER_STEP, bytes, includes_behind, only_borrowed: false };
+            let mut is_behind = false;
+            if includes_behind {
+                let backlog = self.run_on_lanes(workspace, endpoint, &ReadBacklog {}).await?;
+                is_behind = backlog.is_some_and(|backlog| backlog.is_behind_or_postponed());
+            }
+            let evict = Evict { limit: DROPS_PER_STEP, bytes, is_behind, only_borrowed: false };
             Ok(self.run_eviction(workspace, endpoint, &evict).await?.unwrap_or_default())
         };
         self.timed(StoreOperation::Evict, evict).await

@@ -132,7 +132,9 @@ impl RedisStore {
             replication,
             _watch: Arc::new(watch.await),
             failures: Arc::default(),
-            policy_arguments: [false, true].map(|archives| schema::policy_argument(&options.policy, archives)),
+            policy_arguments: [false, true].map(|archives| {
+                [false, true].map(|has_reports| schema::policy_argument(&options.policy, archives, has_reports))
+            }),
             policy: Arc::new(options.policy),
             partitions: options.partitions,
             encryption,

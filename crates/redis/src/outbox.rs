@@ -7,6 +7,7 @@ use bytes::Bytes;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::process::clock::millis;
+use recadero_core::reporting::notice::WarningCause;
 use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
 use recadero_core::store::notice_addresses::{AddressChange, AddressChangeResult, NoticeAddress};
 use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};
@@ -154,8 +155,10 @@ fn parse_notice(id: String, text: &str) -> Option<Notice> {
         return Some(Notice::of_audit(audit::parse_entry(details)?, workspace, at_ms));
     }
     let details = EndpointNoticeText::parse(details)?;
+    let cause = if kind == NoticeKind::Warning { Some(warning_cause(&id, details.cause)) } else { None };
     Some(Notice {
         id,
+        cause,
         kind,
         at_ms,
         workspace,
@@ -165,4 +168,10 @@ fn parse_notice(id: String, text: &str) -> Option<Notice> {
         count: details.count.parse().ok(),
         audit: None,
     })
+}
+
+/// An older record has the cause only at the beginning of its id, where that of the quota is `warning`.
+fn warning_cause(id: &str, stored: Option<&str>) -> WarningCause {
+    let name = stored.or(id.split('-').next());
+    name.and_then(WarningCause::parse).unwrap_or(WarningCause::Quota)
 }

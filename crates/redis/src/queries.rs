@@ -2,6 +2,7 @@
 
 pub(crate) mod all_partitions;
 mod backlog;
+mod endpoints;
 pub(crate) mod query_replies;
 pub(crate) mod scripts;
 pub(crate) mod unknown_rows;
@@ -10,17 +11,15 @@ use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::flow::batching::fitting_prefix;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::process::clock::millis;
-use recadero_core::reporting::loss::Loss;
-use recadero_core::reporting::progress::{Progress, Reading};
+use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
 use recadero_core::store::history::{History, LogReach, PastDrop, first_seq};
-use recadero_core::store::overview::Overview;
+use recadero_core::store::overview::{Attention, Overview};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{
     Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, UrlPart, Workspace,
@@ -31,28 +30,21 @@ use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 
-use self::query_replies::{read_attempts, read_dropped_event, read_drops, read_endpoint, read_past_events, sum_hours};
+use self::query_replies::{read_attempts, read_dropped_event, read_drops, read_past_events, sum_hours};
 use self::scripts::{
     EventReply, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedEvent, ReadDroppedSpan, ReadDropsOf,
-    ReadEndpoints, ReadHistory, ReadKeptPayloads, ReadLogReach, ReadProgress, ReadQuota, ReadRetrying, ReadStats,
-    SpanReply,
+    ReadHistory, ReadKeptPayloads, ReadLogReach, ReadProgress, ReadQuota, ReadRetrying, ReadStats, SpanReply,
 };
 use crate::RedisStore;
 use crate::append::read_routing;
-use crate::connection::reply::{array, bytes, corrupt, optional_string};
-use crate::encoding::record::Record;
+use crate::connection::reply::{array, corrupt, optional_string};
 use crate::lanes::event::StoredEvent;
-use crate::lanes::generations::{OnLanes, retry_on_change};
 use crate::logs::log_row::LogRows;
 use crate::scans::Scan;
-use crate::schema::LossRecord;
 use crate::schema::constants::EXTERNAL_ID_PREFIX;
 use crate::schema::texts::FailureText;
 use crate::scripts::arguments::Digits;
 use crate::scripts::replies::Pairs;
-
-/// The maximum number of lanes in one call, unless a single endpoint has more.
-const LANES_PER_CALL: u64 = 32;
 
 #[async_trait]
 impl QueryStore for RedisStore {
@@ -73,6 +65,10 @@ impl QueryStore for RedisStore {
 
     async fn overview(&self, limit: usize) -> Result<Overview> {
         self.timed(StoreOperation::Overview, self.read_overview(limit)).await
+    }
+
+    async fn attention(&self) -> Result<Readable<Attention>> {
+        self.timed(StoreOperation::Overview, self.read_attention()).await
     }
 
     async fn find_endpoints(
@@ -114,25 +110,23 @@ impl QueryStore for RedisStore {
         let endpoints = async {
             let routing = self.read_routing(workspace).await?;
             let ids: Vec<EndpointId> = routing.routes.iter().map(|route| route.endpoint.clone()).collect();
-            self.read_endpoints(workspace, &ids, routing.plan.as_deref()).await
+            self.read_endpoints(workspace, &ids).await
         };
         self.timed(StoreOperation::Endpoints, endpoints).await
     }
 
     async fn endpoints_among(&self, workspace: &WorkspaceId, endpoints: &[EndpointId]) -> Result<Vec<Endpoint>> {
-        let endpoints = async {
-            let plan = self.workspace_field(workspace, "plan").await?;
-            self.read_endpoints(workspace, endpoints, plan.as_deref()).await
-        };
-        self.timed(StoreOperation::EndpointsAmong, endpoints).await
+        self.timed(StoreOperation::EndpointsAmong, self.read_endpoints(workspace, endpoints)).await
+    }
+
+    async fn endpoints_across(&self, endpoints: &[(WorkspaceId, EndpointId)]) -> Result<Vec<(WorkspaceId, Endpoint)>> {
+        let paths: Vec<_> = endpoints.iter().map(|(workspace, endpoint)| (workspace, endpoint)).collect();
+        self.timed(StoreOperation::EndpointsAmong, self.read_paths(&paths)).await
     }
 
     async fn endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Endpoint>> {
-        let endpoint = async {
-            let plan = self.workspace_field(workspace, "plan").await?;
-            Ok(self.read_endpoints(workspace, std::slice::from_ref(endpoint), plan.as_deref()).await?.pop())
-        };
-        self.timed(StoreOperation::Endpoint, endpoint).await
+        let read = self.read_endpoints(workspace, std::slice::from_ref(endpoint));
+        Ok(self.timed(StoreOperation::Endpoint, read).await?.pop())
     }
 
     async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>> {
@@ -169,27 +163,10 @@ impl QueryStore for RedisStore {
         self.known_page("attempts", limit, read).await
     }
 
-    async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
-        let mut command = redis::cmd("HGET");
-        command.arg(self.endpoint_key(workspace, endpoint)).arg("loss");
-        let record = match self.timed(StoreOperation::Endpoint, self.connections.send(&command)).await? {
-            redis::Value::Nil => return Ok(None),
-            stored => bytes(stored)?,
-        };
-        let LossRecord { events, since_ms, last_ms, epoch, is_told, copies, last_seq } =
-            LossRecord::decode_stored(&record).ok_or_else(|| corrupt("a count of lost events"))?;
-        Ok((events > 0).then_some(Loss { events, copies, since_ms, last_ms, last_seq, epoch, is_told: is_told == 1 }))
-    }
-
     async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>> {
         let read = ReadProgress {};
         let reply = self.timed(StoreOperation::Endpoint, self.run_on_lanes(workspace, endpoint, &read)).await?;
-        Ok(reply.filter(|it| it.earlier_ms > 0).map(|it| Progress {
-            earlier: Reading { at_ms: it.earlier_ms, last_seq: it.earlier_seq, waiting: it.earlier_waiting },
-            now: Reading { at_ms: it.now_ms, last_seq: it.last_seq, waiting: it.waiting },
-            longest_lane: it.longest_lane,
-            is_full: it.is_full,
-        }))
+        reply.as_ref().map(endpoints::read_progress).transpose()
     }
 
     fn workspace_partition(&self, workspace: &WorkspaceId) -> Option<Partition> {
@@ -401,56 +378,6 @@ impl RedisStore {
             command.arg(field.as_ref());
         }
         array(self.connections.send(&command).await?)?.into_iter().map(optional_string).collect()
-    }
-
-    async fn read_endpoints(
-        &self,
-        workspace: &WorkspaceId,
-        ids: &[EndpointId],
-        plan: Option<&str>,
-    ) -> Result<Vec<Endpoint>> {
-        let is_paused = !self.policy.plans.includes_webhooks(plan);
-        let generations = self.generations_of(workspace, ids).await?;
-        let lanes: Vec<u64> = generations.iter().map(|generations| generations.lane_count() as u64).collect();
-        let (mut endpoints, mut start) = (Vec::with_capacity(ids.len()), 0);
-        while start < ids.len() {
-            let end = start + fitting_prefix(lanes[start..].iter().copied(), LANES_PER_CALL);
-            let group = retry_on_change(|| self.read_endpoint_group(workspace, &ids[start..end], is_paused));
-            endpoints.extend(group.await?);
-            start = end;
-        }
-        Ok(endpoints)
-    }
-
-    /// Reads endpoints in one call. Returns `None` if the lane generations of one have changed in between.
-    async fn read_endpoint_group(
-        &self,
-        workspace: &WorkspaceId,
-        ids: &[EndpointId],
-        is_paused: bool,
-    ) -> Result<Option<Vec<Endpoint>>> {
-        let generations = self.generations_of(workspace, ids).await?;
-        let mut frame = self.frame();
-        for (endpoint, generations) in ids.iter().zip(&generations) {
-            generations.add_all_lanes(&mut frame, workspace, endpoint);
-        }
-        let frame = frame.sorted();
-        let mut order: Vec<usize> = (0..ids.len()).collect();
-        order.sort_unstable_by(|a, b| ids[*a].cmp(&ids[*b]));
-        let replies = self.connections.run(&self.frame_call(&frame, &ReadEndpoints {})).await?;
-        let mut endpoints = Vec::with_capacity(ids.len());
-        for (position, reply) in order.into_iter().zip(replies) {
-            match reply {
-                OnLanes::Missing => {}
-                OnLanes::Changed => return Ok(None),
-                OnLanes::Done(reply) => {
-                    let rows = self.log_rows(workspace, &ids[position]);
-                    endpoints.push((position, read_endpoint(&rows, &reply, is_paused, &self.policy)?));
-                }
-            }
-        }
-        endpoints.sort_unstable_by_key(|(position, _)| *position);
-        Ok(Some(endpoints.into_iter().map(|(_, endpoint)| endpoint).collect()))
     }
 
     async fn read_quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse> {

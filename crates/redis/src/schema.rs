@@ -86,6 +86,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("notices", "hash", "the text of these notices, and how often they were leased"),
     ("workspaces", "sorted set", "workspaces that were set or have endpoints, by name"),
     ("disabled", "sorted set", "disabled endpoints, by time in ms"),
+    ("troubled", "set", "endpoints that may need a person; see health/troubled.lua"),
     ("backlogs", "sorted set", "endpoints with events in their lanes, by number, as of the last maintenance"),
     ("oldest", "sorted set", "the same endpoints, by the time of their oldest event, in ms"),
     ("oldest_enabled", "sorted set", "the same for those of them that may send"),
@@ -166,6 +167,8 @@ record! {
         gentle_enable: u8,
         /// 1 if journals are written.
         archives: u8,
+        /// 1 if the format is at least `FORMAT_REPORTS`.
+        has_reports: u8,
         /// 1 if endpoints that are behind can lose events to memory pressure.
         evict_behind: u8,
         /// How long after a drop the owner is warned that the event expires.
@@ -220,12 +223,11 @@ record! {
         burst: u32,
         /// Until when tokens have been taken.
         taken_until_us: u64,
-        /// The pace of a gentle start or a found pace, in events per second, or 0. The other fields that begin with `start`
-        /// belong to it.
+        /// These four are the `Ramp`, if the pace is not 0. Its reason is `Throttled` if it has a steady time without
+        /// failures, which a gentle start never has.
         start_pace: u32,
         start_delivered: u32,
         start_failures: u32,
-        /// The pace of a gentle start does not increase before this time.
         steady_until_ms: u64,
         /// The lane that makes attempts, as `<generation>.<index>`, or empty.
         prober: String,
@@ -284,6 +286,16 @@ record! {
 }
 
 record! {
+    /// The fields of `Swallowed`, in the field `swallowed` of an endpoint's hash.
+    pub(super) struct SwallowedRecord as "swallowed" {
+        since_ms: u64,
+        until_ms: u64,
+        last_ms: u64,
+        warned_ms: u64,
+    }
+}
+
+record! {
     /// The `Throttling` of an endpoint whose receiver has answered 429, in the field `throttling` of its hash.
     pub(super) struct ThrottlingRecord as "throttling" {
         at_ms: u64,
@@ -305,7 +317,8 @@ record! {
 }
 
 record! {
-    /// The fields of `DelayWatch`, in the field `delay_watch` of the hash of an endpoint that is late or was warned of it.
+    /// The fields of `DelayWatch`, in the field `delay_watch` of the hash of an endpoint that is late or was warned of it. The
+    /// four others are where the release of format 8 measures a speed.
     pub(super) struct DelayWatchRecord as "delay_watch" {
         looked_ms: u64,
         waiting: u64,
@@ -474,12 +487,13 @@ const fn stored<R: Record>() -> Definition {
     (R::NAME, R::FIELDS, R::stored_lua)
 }
 
-const RECORDS: [Definition; 25] = [
+const RECORDS: [Definition; 26] = [
     stored::<EndpointRecord>(),
     stored::<LaneRecord>(),
     stored::<HealthRecord>(),
     stored::<DroppedListRecord>(),
     stored::<LossRecord>(),
+    stored::<SwallowedRecord>(),
     stored::<ReadingsRecord>(),
     stored::<ThrottlingRecord>(),
     stored::<DelayWatchRecord>(),
@@ -526,7 +540,7 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
 }
 
 /// The record `policy`.
-pub(super) fn policy_argument(policy: &Policy, archives: bool) -> Bytes {
+pub(super) fn policy_argument(policy: &Policy, archives: bool, has_reports: bool) -> Bytes {
     let limits = &policy.limits;
     PolicyRecord {
         lease_ms: millis(policy.timeout + LEASE_MARGIN),
@@ -547,6 +561,7 @@ pub(super) fn policy_argument(policy: &Policy, archives: bool) -> Bytes {
         outbox_entries: OUTBOX_ENTRIES_MAX as u64,
         gentle_enable: policy.gentle_enable.into(),
         archives: archives.into(),
+        has_reports: has_reports.into(),
         evict_behind: policy.evict_behind.into(),
         expiry_warning_after_ms: expiry_warning_after_ms(limits.dropped_retention),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),

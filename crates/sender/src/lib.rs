@@ -33,6 +33,7 @@ use async_trait::async_trait;
 use http::Response;
 use http::header::RETRY_AFTER;
 use hyper::body::Incoming;
+use recadero_core::advice::known_answers::is_challenge_header;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage, Transport};
 use recadero_core::attempts::egress::witnesses::Witness;
 use recadero_core::attempts::egress::{Cause, Reach, Stage};
@@ -250,7 +251,7 @@ impl HttpSender {
                 retry_after = hint.and_then(|hint| retry_after::parse(hint.to_str().ok()?, self.clock.unix()));
                 let header = |name| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
                 (challenge, challenge_response) = (header(WEBHOOK_CHALLENGE), header(WEBHOOK_CHALLENGE_RESPONSE));
-                if status != 200 {
+                if status != 200 || response.headers().keys().any(|name| is_challenge_header(name.as_str())) {
                     response_headers = response_headers::text(response.headers());
                 }
                 let excerpt = excerpt::read(response, limit.timer).await;

@@ -9,6 +9,8 @@ use recadero_core::advice::cause::{Cause, Exchange};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::remark::Remark;
 use recadero_core::failures::FailureCause;
+use recadero_core::report::Report;
+use recadero_core::report::next_step::NextStep;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::{AttemptRow, Config};
 
@@ -54,6 +56,21 @@ impl Explanation {
         let mut explanation = Self::of_cause(locale, cause, row.status, &policy);
         if cause == Cause::Timeout && config.is_some_and(|config| config.lanes > 1) {
             explanation.action = format!("{} {}", explanation.action, Texts::of(locale).explanations.fewer_lanes);
+        }
+        if cause == Cause::TooMany && config.is_some_and(|config| config.rate.is_some()) {
+            Texts::of(locale).explanations.lower_rate.clone_into(&mut explanation.action);
+        }
+        Some(explanation)
+    }
+
+    /// Explains the cause in an endpoint's report, if it has one.
+    pub fn of_report(locale: Locale, report: &Report, config: &Config, policy: &Policy) -> Option<Self> {
+        if let Some(attempt) = report.evidence() {
+            return Self::of_row(locale, &attempt.row, Some(config), policy);
+        }
+        let mut explanation = Self::of_cause(locale, report.cause?, None, policy);
+        if report.next_step == Some(NextStep::LowerRate) {
+            Texts::of(locale).explanations.lower_rate.clone_into(&mut explanation.action);
         }
         Some(explanation)
     }

@@ -28,6 +28,7 @@ texts! {
                 Occasion::Delayed => { en: "Webhook is behind", es: "Webhook atrasado" }
                 Occasion::Filling => { en: "Webhook queue filling up", es: "La cola del webhook se está llenando" }
                 Occasion::Evicted => { en: "Webhook missing events", es: "Webhook con eventos eliminados" }
+                Occasion::Swallowed => { en: "Webhook missing events", es: "Webhook con eventos que no llegan" }
             }
         }
         /// The first paragraph.
@@ -102,6 +103,12 @@ texts! {
                          the oldest ones. More may follow.",
                     es: "Se agotó el espacio para los eventos de este webhook de {workspace}. El {at} empezamos a \
                          eliminar los más antiguos. Podríamos eliminar más.",
+                }
+                Occasion::Swallowed => {
+                    en: "On {at}, a bot filter began to answer for this webhook in {workspace}. Those events count as \
+                         delivered, but probably did not arrive.",
+                    es: "El {at}, un filtro de bots empezó a responder por este webhook de {workspace}. Esos eventos \
+                         cuentan como entregados, pero es probable que no llegaran.",
                 }
             }
         }
@@ -256,6 +263,14 @@ texts! {
         dropped_after_test {
             en: "Once a test passes, that page offers the dropped events.",
             es: "Cuando la prueba funcione, esa página te ofrecerá los eventos descartados.",
+        }
+        swallowed_after_test {
+            en: "Once a test passes, that page offers to resend the events that did not arrive.",
+            es: "Cuando la prueba funcione, esa página te ofrecerá reenviar los eventos que no llegaron.",
+        }
+        resend_swallowed {
+            en: "Ask whoever runs the site to exempt this URL from the bot filter, and then resend the events.",
+            es: "Pide a quien administra el sitio que excluya esta URL del filtro de bots y, después, reenvía los eventos.",
         }
         test_and_enable {
             en: "Then open the webhook, select Test, and then Enable. The waiting events arrive in order.",

@@ -12,7 +12,7 @@ use crate::cli::client::{Api, Client, OTHER_RELEASE, Record, Refusal, with_query
 use crate::cli::output::{self, first_of, text};
 use crate::input::flags::{self, Trimmed};
 
-/// The most endpoints that the API finds across workspaces.
+/// The most endpoints that the API finds by a search or by their backlogs.
 const FOUND_MAX: usize = 500;
 
 const EXAMPLES: &str = "\
@@ -38,7 +38,7 @@ pub struct Options {
     /// Without the scope endpoints:write, it must be a part of the host, or the whole URL.
     #[arg(long, value_name = "TEXT", conflicts_with = "workspace")]
     query: Option<String>,
-    /// List up to 500 endpoints across workspaces: failing ones, or those with the largest or oldest backlogs
+    /// List across workspaces: all failing and disabled endpoints, or the 500 with the largest or oldest backlogs
     #[arg(long, value_name = "ORDER", conflicts_with = "workspace", value_parser = ["failing", "backlog", "oldest"])]
     sort: Option<String>,
     /// Print one line of JSON for each endpoint
@@ -68,11 +68,10 @@ impl Found {
 
 pub async fn run(options: Options) -> anyhow::Result<()> {
     let client = options.api.client()?;
-    let has_status =
-        |endpoint: &Record| options.status.as_ref().is_none_or(|status| endpoint.text("status") == *status);
-    let found = match options.query.is_some() || options.sort.is_some() {
-        true => search(&client, &options).await?,
-        false => select(&client, options.workspace.as_ref(), has_status).await?,
+    let found = if options.query.is_some() || options.sort.is_some() {
+        search(&client, options.query.as_deref(), options.sort.as_deref(), options.status.as_deref()).await?
+    } else {
+        select(&client, options.workspace.as_ref(), options.status.as_deref()).await?
     };
     if options.json {
         output::print(&output::json_lines(&found.endpoints))?;
@@ -84,16 +83,18 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     found.require_complete()
 }
 
-/// Reads the endpoints of one workspace, or of all, and keeps the wanted ones. A workspace that the API cannot read does
+/// Reads the endpoints of one workspace, or of all, and keeps those with a status. A workspace that the API cannot read does
 /// not hide the others.
-pub async fn select(
-    client: &Client,
-    workspace: Option<&WorkspaceId>,
-    is_wanted: impl Fn(&Record) -> bool,
-) -> anyhow::Result<Found> {
+pub async fn select(client: &Client, workspace: Option<&WorkspaceId>, status: Option<&str>) -> anyhow::Result<Found> {
+    if workspace.is_none() && status == Some("disabled") {
+        let mut found = search(client, None, None, status).await?;
+        found.endpoints.sort_by_cached_key(|endpoint| (endpoint.text("workspace"), endpoint.text("created_at")));
+        return Ok(found);
+    }
+    let is_wanted = |endpoint: &Record| status.is_none_or(|status| endpoint.text("status") == status);
     let read = async |workspace: &WorkspaceId| {
         let endpoints = client.all(&format!("{}/endpoints", workspace_path(workspace))).await?.into_iter();
-        let wanted = endpoints.filter(&is_wanted).map(|endpoint| endpoint.with("workspace", workspace.as_str()));
+        let wanted = endpoints.filter(is_wanted).map(|endpoint| endpoint.with("workspace", workspace.as_str()));
         anyhow::Ok(wanted.collect::<Vec<_>>())
     };
     if let Some(workspace) = workspace {
@@ -122,21 +123,37 @@ pub async fn select(
     Ok(found)
 }
 
-async fn search(client: &Client, options: &Options) -> anyhow::Result<Found> {
-    let parameters = [
-        ("limit", Some(FOUND_MAX.to_string())),
-        ("query", options.query.clone()),
-        ("sort", options.sort.clone()),
-        ("status", options.status.clone()),
-    ];
-    let page = client.page(&with_query("/v1/endpoints", &parameters)).await.map_err(suggest_workspace)?;
-    if page.records.len() == FOUND_MAX {
-        eprintln!("these are the first {FOUND_MAX}; without --query and --sort, the list has all endpoints");
+/// Reads all pages of `GET /v1/endpoints`.
+async fn search(
+    client: &Client,
+    query: Option<&str>,
+    sort: Option<&str>,
+    status: Option<&str>,
+) -> anyhow::Result<Found> {
+    let mut found = Found::default();
+    let mut cursor = None;
+    loop {
+        let parameters = [
+            ("limit", Some(FOUND_MAX.to_string())),
+            ("query", query.map(str::to_owned)),
+            ("sort", sort.map(str::to_owned)),
+            ("status", status.map(str::to_owned)),
+            ("cursor", cursor),
+        ];
+        let page = client.page(&with_query("/v1/endpoints", &parameters)).await.map_err(suggest_workspace)?;
+        found.is_incomplete |= page.is_incomplete();
+        for record in &page.records {
+            let endpoint = Record::parse(record.raw("endpoint").context(OTHER_RELEASE)?.as_bytes())?;
+            found.endpoints.push(endpoint.with("workspace", &record.text("workspace")));
+        }
+        cursor = page.next_cursor;
+        if cursor.is_none() {
+            break;
+        }
     }
-    let mut found = Found { endpoints: Vec::new(), is_incomplete: page.is_incomplete() };
-    for record in &page.records {
-        let endpoint = Record::parse(record.raw("endpoint").context(OTHER_RELEASE)?.as_bytes())?;
-        found.endpoints.push(endpoint.with("workspace", &record.text("workspace")));
+    let has_pages = query.is_none() && matches!(sort, None | Some("failing"));
+    if !has_pages && found.endpoints.len() == FOUND_MAX {
+        eprintln!("these are the first {FOUND_MAX}; without --query and --sort, the list has all endpoints");
     }
     Ok(found)
 }
@@ -156,13 +173,14 @@ pub fn table(endpoints: &[Record]) -> String {
             endpoint.text("workspace"),
             endpoint.text("id"),
             status(endpoint),
+            state(endpoint),
             text(&backlog["events"]),
             text(&backlog["oldest_at"]),
             last_attempt(&endpoint.value("last_attempt")),
             endpoint.text("url"),
         ]
     };
-    let headings = ["WORKSPACE", "ID", "STATUS", "WAITING", "OLDEST", "LAST ATTEMPT", "URL"];
+    let headings = ["WORKSPACE", "ID", "STATUS", "STATE", "WAITING", "OLDEST", "LAST ATTEMPT", "URL"];
     output::table(headings, endpoints.iter().map(row))
 }
 
@@ -171,6 +189,15 @@ pub fn status(endpoint: &Record) -> String {
     match endpoint.value("disabled")["reason"].as_str() {
         Some(reason) => format!("{} ({reason})", endpoint.text("status")),
         None => endpoint.text("status"),
+    }
+}
+
+/// The state in its report with the cause, such as `failing (not_found)`.
+pub fn state(endpoint: &Record) -> String {
+    let report = endpoint.value("report");
+    match report["cause"].as_str() {
+        Some(cause) => format!("{} ({cause})", text(&report["state"])),
+        None => text(&report["state"]),
     }
 }
 

@@ -43,7 +43,8 @@ fn describe(endpoint: &Record, replay: String) -> String {
         None => text(&summary["events"]),
     };
     let map = |name: &str| endpoint.raw(name).filter(|json| *json != "{}").unwrap_or_default().to_owned();
-    let explanation = &endpoint.value("last_attempt")["explanation"];
+    let report = endpoint.value("report");
+    let explanation = &report["explanation"];
     output::fields([
         ("id", endpoint.text("id")),
         ("external id", endpoint.text("external_id")),
@@ -55,13 +56,17 @@ fn describe(endpoint: &Record, replay: String) -> String {
         ("lanes", text(&endpoint.value("lanes"))),
         ("status", list::status(endpoint)),
         ("disabled at", text(&endpoint.value("disabled")["at"])),
+        ("state", list::state(endpoint)),
+        ("next step", text(&report["next_step"])),
         ("health", output::first_of(&endpoint.value("health"), "detail", "state")),
-        ("last failure", text(&explanation["what"])),
+        ("what happened", text(&explanation["what"])),
         ("likely cause", text(&explanation["cause"])),
+        ("caused by", text(&report["caused_by"])),
         ("what to do", text(&explanation["action"])),
         ("waiting", events(endpoint.value("backlog"))),
         ("dropped", events(endpoint.value("dropped"))),
         ("lost", lost(&endpoint.value("lost"))),
+        ("swallowed", swallowed(&report["swallowed"])),
         ("last replay", replay),
     ])
 }
@@ -76,4 +81,15 @@ fn lost(lost: &Value) -> String {
         String::new()
     };
     format!("{} since {}{copies}; {}", lost["events"], text(&lost["since"]), text(&lost["detail"]))
+}
+
+fn swallowed(period: &Value) -> String {
+    if period.is_null() {
+        return String::new();
+    }
+    format!(
+        "a bot filter answered events from {} to {}; a replay resends them",
+        text(&period["since"]),
+        text(&period["until"])
+    )
 }

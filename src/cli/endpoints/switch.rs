@@ -1,7 +1,4 @@
 //! `recadero endpoints enable` and `disable`.
-//!
-//! To find what was disabled automatically, `enable` reads every workspace. Rejected: `GET /v1/endpoints`, which has at
-//! most 500, and an outage can disable more.
 
 use std::io::IsTerminal;
 
@@ -96,8 +93,8 @@ fn note_discard(endpoint: &Record, backlog: Option<&str>) {
 }
 
 async fn enable_all(client: &Client, options: &Enable, since_ms: u64) -> anyhow::Result<()> {
-    let is_wanted = |endpoint: &Record| is_disabled_automatically(endpoint, since_ms);
-    let found = list::select(client, options.workspace.as_ref(), is_wanted).await?;
+    let mut found = list::select(client, options.workspace.as_ref(), Some("disabled")).await?;
+    found.endpoints.retain(|endpoint| is_disabled_automatically(endpoint, since_ms));
     if found.endpoints.is_empty() {
         eprintln!("no endpoint was disabled automatically since {}", rfc3339(since_ms));
         return found.require_complete();

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use recadero::config::ServeOptions;
 use recadero_api::{ConsoleOptions, Spanish, Theme};
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::{Notice, NoticeKind};
 use recadero_notify::mail::EmailWriter;
 
@@ -168,6 +169,7 @@ async fn e_mails_have_the_configured_colour() {
     service.put("/v1/workspaces/acme", r#"{"plan": "advanced", "notify": ["owner@acme.example"]}"#).await;
     let options = ServeOptions::from_pairs([("admin-tokens", TOKEN), ("console-accent", "#00695c")]);
     let writer = EmailWriter {
+        clock: Clock::system(),
         store: service.store.clone(),
         policy: Arc::new(options.check().unwrap().policy),
         public_url: service.api.public_url.clone(),
@@ -182,6 +184,7 @@ async fn e_mails_have_the_configured_colour() {
         endpoint: lane.endpoint,
         event: None,
         reason: String::new(),
+        cause: None,
         count: None,
         audit: None,
     };

@@ -177,7 +177,7 @@ async fn a_channel_that_keeps_answering_429_is_behind(kind: StoreKind) {
     assert_eq!(remedies(&service, &path).await, ["fewer_events"]);
     let mut browser = Browser::of(&service, "acme", false).await;
     let list = browser.get(LIST).await.text;
-    assert!(list.contains(BEHIND) && list.contains("429"), "{list}");
+    assert!(list.contains(BEHIND) && list.contains("More events than the channel takes"), "{list}");
     assert!(link(&browser.get(&console_path).await.text, "Speed up deliveries").is_some());
 }
 

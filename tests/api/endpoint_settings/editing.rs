@@ -251,6 +251,8 @@ async fn finishing_a_rotation_ends_the_overlap_now_and_can_be_repeated(kind: Sto
     expected["updated_at"] = json!("2026-01-01T00:00:01.000Z");
     assert_eq!((finished.status, &finished.body, etag(&finished)), (200, &expected, "\"4\"".to_owned()));
     assert_signed_by(&service, &path, &[newest]).await;
+    // That was a test event, which has passed.
+    expected["report"]["next_step"] = json!(null);
     service.pass(Duration::from_secs(1));
     let repeated = service.post(&finish, "").await;
     assert_eq!((repeated.status, &repeated.body, etag(&repeated)), (200, &expected, "\"4\"".to_owned()));

@@ -99,11 +99,19 @@ async fn an_endpoint_shows_how_long_its_backlog_takes_at_its_rate(kind: StoreKin
     let settings = browser.get(&format!("{console_path}/settings")).await.text;
     assert!(settings.contains("1 event in 60 seconds</dd>"), "{settings}");
 
-    // Three events in two minutes are more than one per minute.
+    // A burst that has ended is no overload, but two events in each minute are.
     service.pass(Duration::from_secs(120));
+    assert_eq!(service.get(&path).await.body["health"]["overloaded"], false);
+    service.attempt(&path, Outcome::Delivered, AfterFailure::Drop).await;
+    for event in ["e5", "e6", "e7", "e8"] {
+        service.append(&path, event).await;
+    }
     let health = service.get(&path).await.body["health"].take();
     assert_eq!(health["overloaded"], true, "{health}");
-    assert_eq!(health["detail"], format!("more events arrive than the rate allows; {detail}"));
+    assert_eq!(
+        health["detail"],
+        "more events arrive than the rate allows; at this rate the backlog takes 6 minutes; use batches"
+    );
     let page = browser.get(&path.replace("/v1", "/console")).await.text;
     assert!(page.contains("More events arrive than the maximum rate allows."), "{page}");
 }
@@ -122,16 +130,16 @@ async fn an_endpoint_says_from_its_measured_speeds_whether_it_catches_up(kind: S
 
     // Ten events leave in each 30 seconds. Afterwards 25 wait, and then 20.
     for (arrivals, delay, catch_up, detail, sentence) in [
-        (15, 75, None, "never be gone; use batches", "will never catch up. Turn on batches"),
+        (15, 75, None, "never be gone; use batches", "so this webhook does not catch up"),
         (5, 60, Some(120), "gone in about 2 minutes", "will be empty in about 2 min."),
     ] {
+        service.pass(Duration::from_secs(30));
         for number in 0..arrivals {
             service.append(&path, &format!("new-{arrivals}-{number}")).await;
         }
         for _ in 0..10 {
             service.attempt(&path, Outcome::Delivered, AfterFailure::Drop).await;
         }
-        service.pass(Duration::from_secs(30));
         paced_endpoints(&service).await;
         let health = service.get(&path).await.body["health"].take();
         assert_eq!(health["forecast"], json!({"delay_seconds": delay, "catch_up_seconds": catch_up}));
@@ -213,7 +221,7 @@ async fn throttled(kind: StoreKind, policy: Policy) -> (Service, String) {
     service.pass(Duration::from_secs(60));
     service.answer_with(&path, 429, RETRY).await;
     let health = service.get(&path).await.body["health"].take();
-    assert_eq!(health["detail"], "waiting for the endpoint to recover");
+    assert_eq!(health["detail"], "the receiver has answered 429; set a rate that the receiver allows");
     service.pass(Duration::from_secs(30));
     service.answer_with(&path, 429, RETRY).await;
     (service, path)
@@ -240,7 +248,8 @@ async fn a_receiver_that_answers_429_is_shown_as_paced_with_a_forecast(kind: Sto
     assert!(page.contains("we limit requests to 1 per second") && page.contains("will be empty in about"), "{page}");
 
     // A receiver that takes longer than the pace allows for is not held back by it.
-    assert_eq!(deliver(&service, &path, 1, 1_500).await["state"], "ok");
+    let health = deliver(&service, &path, 1, 1_500).await;
+    assert!(!health["detail"].as_str().unwrap().contains("requests are limited"), "{health}");
 }
 
 async fn a_rate_is_advised_if_no_pace_is_found(kind: StoreKind) {
@@ -248,16 +257,16 @@ async fn a_rate_is_advised_if_no_pace_is_found(kind: StoreKind) {
     policy.quota.limit = 2;
     let (service, path) = throttled(kind, policy).await;
     let mut browser = Browser::of(&service, "acme", true).await;
-    for state in ["failing", "stopped"] {
+    for state in ["paced", "stopped"] {
         if state == "stopped" {
             service.pass(Duration::from_secs(30));
             service.answer_with(&path, 429, RETRY).await;
         }
         let health = service.get(&path).await.body["health"].take();
         assert_eq!(health["state"], state);
-        assert!(health["detail"].as_str().unwrap().ends_with("one request per second, set a rate"), "{health}");
+        assert!(health["detail"].as_str().unwrap().ends_with("set a rate that the receiver allows"), "{health}");
         let page = browser.get(&path.replace("/v1", "/console")).await.text;
-        assert!(page.contains("If your server allows fewer, limit the rate"), "{page}");
+        assert!(page.contains("maximum rate to the limit of the receiving application"), "{page}");
     }
 }
 
@@ -267,7 +276,7 @@ async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {
     service.append_to(&path, 0, "a1", "{}").await;
     service.append_to(&path, 1, "b1", "{}").await;
     service.attempt_in(&path, 1, Outcome::Failed(FailureReason::Status), RETRY).await;
-    assert_eq!(service.get(&path).await.body["health"]["state"], "ok", "one lane is no outage");
+    assert_eq!(service.get(&path).await.body["health"]["state"], "retrying", "one lane is no outage");
     service.pass(Duration::from_secs(10));
     service.attempt_in(&path, 0, TIMED_OUT, RETRY).await;
     let health = service.get(&path).await.body["health"].take();

@@ -36,7 +36,7 @@ async fn endpoints_that_need_attention_are_listed_for_all_workspaces(kind: Store
     let list = async |query: &str| {
         let page = service.get(&format!("/v1/endpoints{query}")).await;
         assert_eq!(page.status, 200, "{page:?}");
-        assert_eq!(page.body["next_cursor"], Value::Null);
+        assert_eq!(page.body["next_cursor"].is_string(), query == "?limit=1");
         let path = |row: &Value| {
             assert_eq!(row["workspace"], "acme");
             format!("{ENDPOINTS}/{}", row["endpoint"]["id"].as_str().unwrap())
@@ -46,6 +46,8 @@ async fn endpoints_that_need_attention_are_listed_for_all_workspaces(kind: Store
     assert_eq!(list("").await, [failing.clone(), disabled.clone()]);
     assert_eq!(list("?status=disabled").await, std::slice::from_ref(&disabled));
     assert_eq!(list("?limit=1").await, std::slice::from_ref(&failing));
+    let cursor = service.get("/v1/endpoints?limit=1").await.body["next_cursor"].take();
+    assert_eq!(list(&format!("?limit=1&cursor={}", cursor.as_str().unwrap())).await, std::slice::from_ref(&disabled));
     let id = healthy.rsplit('/').next().unwrap();
     assert_eq!(list(&format!("?query={id}")).await, std::slice::from_ref(&healthy));
     assert_eq!(list("?query=no-such-host").await, [""; 0]);

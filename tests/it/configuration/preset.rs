@@ -79,11 +79,13 @@ async fn e_mails_name_the_operators_path_or_none() {
             endpoint,
             event: None,
             reason: "exhausted".to_owned(),
+            cause: None,
             count: None,
             audit: None,
         };
         let (store, policy) = (std::sync::Arc::new(service.store.clone()), service.policy.clone().into());
-        let writer = EmailWriter { store, policy, public_url: None, platform: "Shop".to_owned() };
+        let writer =
+            EmailWriter { clock: service.clock.clone(), store, policy, public_url: None, platform: "Shop".to_owned() };
         let text = writer.write(&notice).await.unwrap().unwrap().1.text;
         assert_eq!(expected.is_some(), text.contains(expected.unwrap_or("go to")), "{text}");
         assert!(["Integrations", "contact", " plan"].iter().all(|word| !text.contains(word)), "{text}");

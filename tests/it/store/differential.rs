@@ -143,7 +143,7 @@ const EXPECTED_RESULTS: &[&str] = &[
     "probe: Some(Probe { lane: Some(",
     "excused: true",
     "witness: Some(",
-    "start: Some(GentleStart { pace: 2",
+    "ramp: Some(Ramp { pace: 2",
     "kind: Dropped",
     "eviction_candidates: [EvictionCandidate",
     "Evicted { freed_bytes: 1",
@@ -191,7 +191,7 @@ const ADDRESS_RESULTS: &[&str] =
 const THROTTLED_RESULTS: &[&str] = &["pace: 1, delivered: 0", "pace: 4, delivered"];
 
 /// The same for a run in which events stay late.
-const DELAY_RESULTS: &[&str] = &["id: \"delayed-"];
+const DELAY_RESULTS: &[&str] = &["id: \"delayed-", "cause: Some(Swallowed)"];
 
 /// The same for a run with postponed lanes.
 const POSTPONEMENT_RESULTS: &[&str] = &["postponed Ok([true])", "postponed Ok([false])"];

@@ -81,6 +81,7 @@ async fn every_store_operation_is_reported() {
     store.workspace(&workspace).await.expect("workspace");
     store.workspaces(Seek::First, None, 10).await.expect("workspaces");
     store.overview(10).await.expect("overview");
+    store.attention().await.expect("attention");
     store.find_endpoints("ep_a", UrlPart::Whole, 10).await.expect("find_endpoints");
     store.search(&Search::new(SearchText::new("w").expect("not blank"), 10)).await.expect("search");
     store.count_conditions(&[]).await.expect("count_conditions");

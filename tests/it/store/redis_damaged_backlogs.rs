@@ -1,5 +1,6 @@
 //! While a key of an endpoint has the wrong type, its limits still bound its backlog, and no event is lost uncounted.
 
+use recadero_core::process::clock::Clock;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::policy::{Limits, Policy};
 use recadero_core::store::StoreError;
@@ -188,7 +189,7 @@ async fn a_notice_about_a_damaged_endpoint_does_not_pause_its_channel() {
     damage(&fixture, "endpoint:w/ep_a").await;
     let (store, policy) = (fixture.store.clone(), Policy::default().into());
     let channel = EmailChannel {
-        writer: EmailWriter { store, policy, public_url: None, platform: "Shop".to_owned() },
+        writer: EmailWriter { clock: Clock::system(), store, policy, public_url: None, platform: "Shop".to_owned() },
         relay: SmtpRelay::parse("smtp://127.0.0.1:1").unwrap(),
         from: Sender::parse("hooks@shop.test").unwrap(),
     };

@@ -1,7 +1,9 @@
 //! A store with a clock, and what routers, deliverers and users do with it.
 
+use recadero_core::report::Report;
 use recadero_core::store::short_forms::ShortAppend;
 use recadero_core::store::short_forms::ShortForms;
+use recadero_history::{Depth, Reporter};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -169,6 +171,11 @@ impl StoreFixture {
     pub async fn change_lanes(&self, endpoint: &str, lanes: u16) -> PutResult {
         let version = self.endpoint(endpoint).await.config.version + 1;
         self.store.put_endpoint(&ws("w"), &ep(endpoint), &endpoint_config(version, lanes)).await.expect("put_endpoint")
+    }
+
+    pub async fn report(&self, endpoint: &str) -> Report {
+        let reporter = Reporter { store: &*self.store, policy: &self.policy, now_ms: self.now_ms() };
+        reporter.report(&ws("w"), &self.endpoint(endpoint).await, false, Depth::Full).await
     }
 
     pub async fn endpoint(&self, endpoint: &str) -> Endpoint {
@@ -404,6 +411,7 @@ async fn sum_of_steps(
         round.paced_endpoints += step.paced_endpoints;
         step.dropped.into_iter().for_each(|dropped| dropped.add_to(&mut round.dropped));
         round.ready.extend(step.ready);
+        round.late.extend(step.late);
         round.expiring_certificates.extend(step.expiring_certificates);
         round.eviction_candidates.extend(step.eviction_candidates);
         round.memory.extend(step.memory);

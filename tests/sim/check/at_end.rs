@@ -253,7 +253,12 @@ fn check_notices(model: &Model, endpoint_id: &str, problems: &mut Problems) {
     if of_filling > endpoint.deliveries.len() {
         problems.push((Invariant::Notices, format!("{of_filling} warnings of a backlog that fills up")));
     }
-    let warnings = count("endpoint.warning", "dropped").0 - of_evictions - of_losses - of_full;
+    // No scenario with a bot filter lasts for a day.
+    let of_filters = model.notices.keys().filter(|id| id.starts_with(&format!("swallowed-{endpoint_id}-"))).count();
+    if of_filters != usize::from(model.challenged.contains(endpoint_id)) {
+        problems.push((Invariant::Notices, format!("{of_filters} warnings of swallowed events")));
+    }
+    let warnings = count("endpoint.warning", "dropped").0 - of_evictions - of_losses - of_full - of_filters;
     // Each outage has at most one. A warning of a drop in the same step takes its place.
     let outages = if model.settings.backlog_bytes < REACHABLE_BYTES { endpoint.enable_reasons.len() + 1 } else { 0 };
     if of_losses > outages || endpoint.lost_to_limit && of_losses + of_full + warnings == 0 {

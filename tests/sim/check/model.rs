@@ -33,6 +33,8 @@ pub struct Model {
     pub quota: QuotaModel,
     pub memory: MemoryModel,
     pub delays: DelayModel,
+    /// The endpoints for which a bot filter has answered.
+    pub challenged: std::collections::BTreeSet<String>,
     /// Notices by id, and how often each was sent.
     pub notices: BTreeMap<String, (TraceEvent, u32)>,
     /// Whether there was a fault after which notices and rejected messages may be sent twice.
@@ -63,6 +65,7 @@ impl Model {
             quota: QuotaModel::new(settings.quota),
             memory: MemoryModel::default(),
             delays: DelayModel::default(),
+            challenged: Default::default(),
             settings,
             notices: BTreeMap::new(),
             may_repeat: false,
@@ -332,6 +335,7 @@ impl Model {
             TraceEvent::BorrowedEvicted { endpoint, waiting, left, limit } => {
                 self.apply_eviction_of_borrowed(endpoint, *waiting, left < limit);
             }
+            TraceEvent::RequestChallenged { endpoint } => drop(self.challenged.insert(endpoint.clone())),
             TraceEvent::EventsEvicted { endpoint, waiting, is_behind } => {
                 self.apply_eviction(endpoint, *waiting, *is_behind)
             }

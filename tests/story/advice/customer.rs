@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use url::form_urlencoded::byte_serialize;
 
 use super::imitations::{Case, Fix, Imitation, Imitations};
-use crate::checks::{FrontEnds, between, words};
+use crate::checks::{Findings, FrontEnds, between, report, words};
 use crate::owner::{WORKSPACE, hidden_fields};
 use crate::shop::ids;
 use crate::site::Site;
@@ -83,6 +83,15 @@ impl Customer {
 
     pub async fn endpoint(&self, id: &str) -> Value {
         self.site.json(&format!("{WORKSPACE}/endpoints/{id}")).await
+    }
+
+    /// Fails unless all front ends say the same about a webhook. Returns its state, cause and next step.
+    pub async fn compare_reports(&self, id: &str, runs_commands: bool) -> String {
+        let mut findings = Findings::default();
+        report::compare(&self.site, "acme", id, runs_commands, &mut findings).await;
+        assert!(findings.broken.is_empty(), "after {:?}: {findings}", self.pressed);
+        let report = self.endpoint(id).await["report"].take();
+        ["state", "cause", "next_step"].map(|name| report[name].as_str().unwrap_or("-")).join(" ")
     }
 
     /// The first e-mail whose subject begins like this.
@@ -181,6 +190,9 @@ impl Customer {
 
     /// Keeps what a form has selected. In the form of the webhook, `new_url` replaces the URL.
     pub async fn press(&mut self, button: Button, new_url: Option<&str>) {
+        if let Some(id) = self.path.split("/endpoints/").nth(1).and_then(|rest| rest.split(['/', '?']).next()) {
+            self.compare_reports(id, false).await;
+        }
         self.pressed.push(button.label().to_owned());
         match button {
             Button::Link { path, .. } => self.open(&path).await,

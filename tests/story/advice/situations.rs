@@ -26,11 +26,11 @@ impl Customer {
         (customer, id)
     }
 
-    async fn visit(&mut self, id: &str, below: &str) {
+    pub async fn visit(&mut self, id: &str, below: &str) {
         self.open(&format!("{CONSOLE}/endpoints/{id}{below}")).await;
     }
 
-    async fn edit(&self, id: &str, patch: serde_json::Value) {
+    pub async fn edit(&self, id: &str, patch: serde_json::Value) {
         self.site.change("PATCH", &format!("{WORKSPACE}/endpoints/{id}"), patch).await.unwrap();
     }
 
@@ -44,7 +44,7 @@ impl Customer {
     }
 
     /// Staging has used up a quota of 8, and then Production is disabled for one failure. Returns their ids.
-    async fn beside_staging(events_at_first: &str) -> (Self, String, String) {
+    pub async fn beside_staging(events_at_first: &str) -> (Self, String, String) {
         let mut customer = Self::start(&[("quota-limit", "8")]).await;
         let staging = customer.add("https://staging.example/", "", |_| refuses(500, "")).await;
         let production = customer.add(SERVER, "", WORKS).await;
@@ -61,7 +61,7 @@ impl Customer {
     }
 
     #[track_caller]
-    fn reads(&self, shown: &[&str], hidden: &[&str]) {
+    pub fn reads(&self, shown: &[&str], hidden: &[&str]) {
         let text = self.text();
         assert!(shown.iter().all(|words| text.contains(words)), "{shown:?} in {text}");
         assert!(!hidden.iter().any(|words| text.contains(words)), "{hidden:?} in {text}");

@@ -1,30 +1,29 @@
 //! Endpoints of all workspaces, for the platform's support.
 //!
-//! The store keeps bounded lists of the endpoints that need attention, so a request does not visit every endpoint. Only a
-//! search reads all configurations.
+//! The store keeps lists of the endpoints that [need attention](super::attention) and of those with backlogs, so a request
+//! does not visit every endpoint. Only a search reads all configurations.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::{Extension, Json};
-use futures_util::{StreamExt, stream};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::records::Endpoint;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::EndpointView;
+use super::attention::Place;
+use super::{EndpointView, Reported};
 use crate::access::auth::Staff;
 use crate::request::page::{Page, Params};
 use crate::{Caller, Code, Problem, Service, UrlAccess};
 
-/// The number of workspaces that are read at the same time.
-const CONCURRENT_READS: usize = 16;
+/// A page reads at least this many places at a time, because many of their endpoints may have recovered.
+const PLACES_PER_STEP_MIN: usize = 128;
 
 /// An endpoint with its workspace.
 #[derive(Serialize, ToSchema)]
@@ -40,7 +39,7 @@ pub struct FoundEndpoint {
 /// How the endpoints are sorted.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Order {
-    /// Failing endpoints, the next retry first; then disabled ones, the last one first.
+    /// Failing endpoints, by their ids; then disabled ones, the last one first.
     Failing,
     /// The most waiting events first.
     Backlog,
@@ -50,8 +49,9 @@ enum Order {
 
 /// List endpoints of all workspaces
 ///
-/// Lists the endpoints that need attention, without pages. Backlogs are compared as of the last maintenance, which is a
-/// few seconds ago. Requires an admin token or a staff token.
+/// Lists the endpoints that need attention. With the order `failing` and without `query`, the pages cover all of them.
+/// Otherwise there is one page. Backlogs are compared as of the last maintenance, which is a few seconds ago.
+/// Requires an admin token or a staff token.
 #[utoipa::path(
     get,
     path = "/v1/endpoints",
@@ -60,9 +60,10 @@ enum Order {
     params(
         ("limit" = Option<usize>, Query, nullable = false, minimum = 1,
             description = "The number of endpoints to return. Defaults to 50, and values above 500 are treated as 500."),
+        ("cursor" = Option<String>, Query, nullable = false, description = "`next_cursor` of the previous page."),
         ("sort" = Option<String>, Query, nullable = false, pattern = "^(failing|backlog|oldest)?$",
-            description = "`failing` (default): endpoints whose last attempt failed, then disabled ones; `backlog`: those \
-                with the most waiting events first; `oldest`: those with the oldest waiting event first."),
+            description = "`failing` (default): endpoints whose report is `failing`, `retrying` or `limited` because of \
+                their events, then disabled ones; `backlog`: those with the most waiting events first; `oldest`: those with the oldest waiting event first."),
         ("status" = Option<String>, Query, nullable = false, pattern = "^(enabled|disabled|paused)?$",
             description = "Only return endpoints with this status."),
         ("query" = Option<String>, Query, nullable = false,
@@ -77,7 +78,7 @@ pub async fn list(
     Extension(caller): Extension<Caller>,
     params: Params,
 ) -> Result<Json<Page<FoundEndpoint>>, Problem> {
-    params.allow_only(&["limit", "sort", "status", "query"])?;
+    params.allow_only(&["limit", "cursor", "sort", "status", "query"])?;
     let invalid = |name, sentence| Problem::with_field(Code::InvalidQuery, name, sentence);
     let order = match params.get("sort").map(str::to_ascii_lowercase).as_deref() {
         None | Some("failing") => Order::Failing,
@@ -92,17 +93,63 @@ pub async fn list(
         Some("paused") => Some(EndpointStatus::Paused),
         Some(_) => return Err(invalid("status", "must be enabled, disabled or paused")),
     };
-    let omissions = service.omissions();
-    let endpoints =
-        service.find_endpoints(UrlAccess::of(&caller), params.get("query"), status, order, &omissions).await?;
-    let view =
-        |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &service, &caller) };
-    let data = endpoints.into_iter().take(params.limit()?).map(view).collect();
-    Ok(Json(Page { data, next_cursor: None, incomplete: omissions.is_incomplete() }))
+    let (access, limit, omissions) = (UrlAccess::of(&caller), params.limit()?, service.omissions());
+    let after = params.cursor(Place::parse)?;
+    let view = |Reported { workspace, endpoint, report }| FoundEndpoint {
+        workspace,
+        endpoint: EndpointView::of(endpoint, &report, &service, &caller),
+    };
+    let page = match (order, params.get("query")) {
+        (Order::Failing, None) => {
+            let endpoints = service.failing_endpoints(access, status, after, limit + 1, &omissions).await?;
+            Page::of(endpoints, limit, |endpoint| Place::of(endpoint).to_text(), view)
+        }
+        _ if after.is_some() => return Err(invalid("cursor", "is only for the order failing, without a query")),
+        (_, query) => {
+            let mut endpoints = service.find_endpoints(access, query, status, order, &omissions).await?;
+            endpoints.truncate(limit);
+            let data = service.with_reports(access, endpoints).await.into_iter().map(view).collect();
+            Page { data, next_cursor: None, incomplete: false }
+        }
+    };
+    Ok(Json(Page { incomplete: omissions.is_incomplete(), ..page }))
 }
 
 impl Service {
-    /// The endpoints of all workspaces that match a query. Without one, those that come first in the order.
+    /// At most `limit` of the failing and the disabled endpoints that follow a place.
+    async fn failing_endpoints(
+        &self,
+        access: UrlAccess,
+        status: Option<EndpointStatus>,
+        after: Option<Place>,
+        limit: usize,
+        omissions: &Omissions,
+    ) -> Result<Vec<Reported>, Problem> {
+        let mut places = self.attention(omissions).await?;
+        places.retain(|place| after.as_ref().is_none_or(|after| place > after));
+        match status {
+            Some(EndpointStatus::Enabled) => places.retain(|place| !place.is_disabled()),
+            Some(EndpointStatus::Disabled | EndpointStatus::Paused) => places.retain(Place::is_disabled),
+            None => {}
+        }
+        let mut found = Vec::new();
+        for places in places.chunks(limit.max(PLACES_PER_STEP_MIN)) {
+            let mut endpoints = self.reported_at(access, places, omissions).await;
+            endpoints.retain(|it| status.is_none_or(|status| it.endpoint.status() == status));
+            // The cursor is the place of the last endpoint, so one that was disabled or enabled meanwhile would move it.
+            endpoints.retain(|it| places.binary_search(&Place::of(it)).is_ok());
+            found.extend(
+                endpoints.into_iter().filter(|it| it.endpoint.disabled.is_some() || it.report.state.has_failures()),
+            );
+            if found.len() >= limit {
+                break;
+            }
+        }
+        found.truncate(limit);
+        Ok(found)
+    }
+
+    /// The endpoints of all workspaces that match a query. Without one, those with the largest or the oldest backlogs.
     async fn find_endpoints(
         &self,
         access: UrlAccess,
@@ -115,14 +162,8 @@ impl Service {
             Some(query) => {
                 omissions.take(self.store.find_endpoints(query, access.searched_part(), PAGE_ROWS_MAX).await?)
             }
-            None => {
-                let overview = self.overview(PAGE_ROWS_MAX, omissions).await?;
-                match order {
-                    Order::Failing => [overview.suspect, overview.disabled].concat(),
-                    Order::Backlog => overview.largest,
-                    Order::Oldest => overview.oldest,
-                }
-            }
+            None if order == Order::Backlog => self.overview(PAGE_ROWS_MAX, omissions).await?.largest,
+            None => self.overview(PAGE_ROWS_MAX, omissions).await?.oldest,
         };
         let mut endpoints = self.readable_endpoints(access, &found, omissions).await;
         endpoints.retain(|(_, endpoint)| status.is_none_or(|status| endpoint.status() == status));
@@ -132,33 +173,5 @@ impl Service {
             Order::Oldest => endpoints.sort_by_key(|(_, endpoint)| (endpoint.oldest_ms.is_none(), endpoint.oldest_ms)),
         }
         Ok(endpoints)
-    }
-
-    /// Reads endpoints, those of a workspace together, and keeps their order. Deleted and repeated ones are left out, and
-    /// those that cannot be read are skipped.
-    pub async fn readable_endpoints(
-        &self,
-        access: UrlAccess,
-        wanted: &[(WorkspaceId, EndpointId)],
-        omissions: &Omissions,
-    ) -> Vec<(WorkspaceId, Endpoint)> {
-        let mut by_workspace = BTreeMap::<&WorkspaceId, Vec<EndpointId>>::new();
-        for (workspace, endpoint) in wanted {
-            let endpoints = by_workspace.entry(workspace).or_default();
-            if !endpoints.contains(endpoint) {
-                endpoints.push(endpoint.clone());
-            }
-        }
-        let read = async |(workspace, ids): (&WorkspaceId, Vec<EndpointId>)| {
-            let mut endpoints = omissions.endpoints_among(&*self.store, workspace, &ids).await;
-            self.check_egress(&endpoints).await;
-            access.mask(&mut endpoints);
-            let keyed = endpoints.into_iter().map(|endpoint| ((workspace.clone(), endpoint.id.clone()), endpoint));
-            keyed.collect::<Vec<_>>()
-        };
-        let endpoints: Vec<Vec<_>> = stream::iter(by_workspace).map(read).buffered(CONCURRENT_READS).collect().await;
-        let mut endpoints: BTreeMap<_, _> = endpoints.into_iter().flatten().collect();
-        let in_order = wanted.iter().filter_map(|key| endpoints.remove_entry(key));
-        in_order.map(|((workspace, _), endpoint)| (workspace, endpoint)).collect()
     }
 }

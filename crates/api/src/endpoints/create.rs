@@ -67,7 +67,7 @@ pub async fn create(
     let (endpoint, unverified) = service.create_endpoint(&workspace, &key, create).await?;
     let prefix = crate::service::path_prefix(service.public_url.as_ref());
     let location = format!("{prefix}/v1/workspaces/{}/endpoints/{}", workspace.path_segment(), endpoint.id);
-    let mut created = EndpointView::with_secret(endpoint, &service, &caller);
+    let mut created = EndpointView::with_secret(&workspace, endpoint, &service, &caller).await;
     created.body.add_warnings(&service.event_types, warnings);
     created.body.verification_error = unverified.map(|problem| problem.for_caller(&caller).sentence().to_owned());
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], created))

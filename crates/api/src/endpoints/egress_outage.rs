@@ -45,7 +45,7 @@ impl Service {
     }
 
     /// Whether an outage on the platform's side delays an endpoint that was just read.
-    pub fn is_postponed(&self, endpoint: &Endpoint) -> bool {
+    pub(crate) fn is_postponed(&self, endpoint: &Endpoint) -> bool {
         let is_outage = millis(self.clock.monotonic()) < self.egress_outage.shown_until_ms.load(Ordering::Relaxed);
         is_outage && endpoint.is_overdue(self.now_ms())
     }

@@ -1,22 +1,9 @@
 //! The events that an endpoint has lost in an outage, and whether they can be sent again.
 
-use recadero_core::ids::WorkspaceId;
 use recadero_core::process::clock::rfc3339;
-use recadero_core::store::records::Endpoint;
-use recadero_history::Lost;
+use recadero_core::report::missing::Lost;
 use serde::Serialize;
 use utoipa::ToSchema;
-
-use crate::{Problem, Service};
-
-impl Service {
-    /// What an endpoint has lost lately, if anything.
-    pub async fn lost(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Lost>, Problem> {
-        let loss = self.store.loss(workspace, &endpoint.id).await?;
-        let Some(loss) = loss.filter(|loss| loss.is_recent(self.now_ms())) else { return Ok(None) };
-        Ok(Some(Lost::read(&*self.store, &self.policy, workspace, endpoint, loss).await?))
-    }
-}
 
 /// The events of an outage that a limit has deleted before they were delivered. They are not in the dropped list.
 #[derive(Serialize, ToSchema)]

@@ -57,7 +57,7 @@ pub async fn reveal_secret(
     }
     let endpoint = service.endpoint_for(UrlAccess::of(&caller), &at.workspace, &at.endpoint).await?;
     let export = if exports { Some(service.export(&at.workspace, &endpoint).await?) } else { None };
-    let mut revealed = EndpointView::with_secret(endpoint, &service, &caller);
+    let mut revealed = EndpointView::with_secret(&at.workspace, endpoint, &service, &caller).await;
     revealed.body.export = export;
     Ok(revealed)
 }
@@ -103,7 +103,7 @@ pub async fn rotate_secret(
 ) -> Result<Tagged<EndpointView>, Problem> {
     let overlap_hours = rotate.overlap_hours.unwrap_or(OVERLAP_HOURS);
     let endpoint = service.rotate_secret(&at.workspace, &at.endpoint, &known, overlap_hours).await?;
-    Ok(EndpointView::with_secret(endpoint, &service, &caller))
+    Ok(EndpointView::with_secret(&at.workspace, endpoint, &service, &caller).await)
 }
 
 /// Finish a rotation
@@ -135,7 +135,7 @@ pub async fn finish_secret_rotation(
     known: IfMatch,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let endpoint = service.finish_secret_rotation(&at.workspace, &at.endpoint, &known).await?;
-    Ok(EndpointView::tagged(endpoint, &service, &caller))
+    Ok(EndpointView::tagged(&at.workspace, endpoint, &service, &caller).await)
 }
 
 impl Service {

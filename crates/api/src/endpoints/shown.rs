@@ -4,20 +4,23 @@ use std::collections::BTreeMap;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::events::event_types::EventTypes;
-use recadero_core::ids::{EndpointId, EventType};
+use recadero_core::ids::{EndpointId, EventType, WorkspaceId};
 use recadero_core::process::clock::rfc3339;
+use recadero_core::report::Report;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::routing::conditions::Conditions;
 use recadero_core::settings::policy::OnExhausted;
 use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::records::{Config, Endpoint};
+use recadero_history::Depth;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::Enabled;
 use super::export::Export;
-use super::health::{Health, HealthView};
+use super::health::HealthView;
 use super::lost::LostView;
+use super::report::ReportView;
 use crate::document::schemas;
 use crate::history::attempts::AttemptView;
 use crate::request::conditional::Tagged;
@@ -25,7 +28,7 @@ use crate::setup::batch::BatchView;
 use crate::setup::client_certificate::CertificateView;
 use crate::setup::rate::RateView;
 use crate::setup::receiver_auth::AuthView;
-use crate::{Caller, Service};
+use crate::{Caller, Service, UrlAccess};
 
 /// An endpoint.
 #[derive(Serialize, ToSchema)]
@@ -99,6 +102,9 @@ pub struct EndpointView {
     status: EndpointStatus,
     /// Why and since when the endpoint is disabled. Null if it is not.
     disabled: Option<DisabledView>,
+    /// How the endpoint is doing, and what to do about it. The console and the e-mails say the same.
+    #[schema(required = false)]
+    report: ReportView,
     /// What delays the events of the endpoint, if anything does.
     pub(super) health: HealthView,
     /// The events that are waiting for the endpoint.
@@ -204,9 +210,11 @@ struct DroppedView {
 
 impl EndpointView {
     /// Shows an endpoint without its secret.
-    pub fn of(endpoint: Endpoint, service: &Service, caller: &Caller) -> Self {
+    pub fn of(endpoint: Endpoint, report: &Report, service: &Service, caller: &Caller) -> Self {
         let now_ms = service.now_ms();
-        let (status, health) = (endpoint.status(), Health::of(&endpoint, service));
+        let status = endpoint.status();
+        let health = HealthView::of(report);
+        let report = ReportView::of(report, &endpoint.config, &service.policy);
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
         let last_attempt =
             endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, &endpoint.config, &service.policy, caller));
@@ -245,7 +253,8 @@ impl EndpointView {
             disabled: endpoint
                 .disabled
                 .map(|disabled| DisabledView { reason: disabled.reason, at: rfc3339(disabled.at_ms) }),
-            health: health.into(),
+            report,
+            health,
             backlog: BacklogView { events: endpoint.backlog_events, oldest_at: endpoint.oldest_ms.map(rfc3339) },
             dropped: DroppedView {
                 events: endpoint.dropped.events,
@@ -285,14 +294,26 @@ impl EndpointView {
     }
 
     /// Shows an endpoint with its newest secret, and with the `ETag` of its version.
-    pub fn with_secret(endpoint: Endpoint, service: &Service, caller: &Caller) -> Tagged<Self> {
-        let version = endpoint.config.version;
+    pub async fn with_secret(
+        workspace: &WorkspaceId,
+        endpoint: Endpoint,
+        service: &Service,
+        caller: &Caller,
+    ) -> Tagged<Self> {
         let secret = endpoint.config.secrets.newest().map(|secret| secret.text.clone());
-        Tagged { version, body: Self { secret, ..Self::of(endpoint, service, caller) } }
+        let mut view = Self::tagged(workspace, endpoint, service, caller).await;
+        view.body.secret = secret;
+        view
     }
 
     /// Shows an endpoint with the `ETag` of its version.
-    pub fn tagged(endpoint: Endpoint, service: &Service, caller: &Caller) -> Tagged<Self> {
-        Tagged { version: endpoint.config.version, body: Self::of(endpoint, service, caller) }
+    pub async fn tagged(
+        workspace: &WorkspaceId,
+        endpoint: Endpoint,
+        service: &Service,
+        caller: &Caller,
+    ) -> Tagged<Self> {
+        let report = service.report(UrlAccess::MASKED, workspace, &endpoint, Depth::List).await;
+        Tagged { version: endpoint.config.version, body: Self::of(endpoint, &report, service, caller) }
     }
 }

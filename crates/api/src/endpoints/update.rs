@@ -63,7 +63,7 @@ pub async fn patch(
     let warnings = patch.import().warnings();
     let endpoint = service.update_endpoint(&caller, &at.workspace, &at.endpoint, &known, patch).await;
     let endpoint = endpoint.map_err(|problem| problem.for_caller(&caller))?;
-    let mut changed = EndpointView::tagged(endpoint, &service, &caller);
+    let mut changed = EndpointView::tagged(&at.workspace, endpoint, &service, &caller).await;
     changed.body.add_warnings(&service.event_types, warnings);
     Ok(changed)
 }

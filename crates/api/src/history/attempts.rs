@@ -117,6 +117,12 @@ pub struct ExplanationView {
     action: String,
 }
 
+impl From<Explanation> for ExplanationView {
+    fn from(Explanation { what, cause, action }: Explanation) -> Self {
+        Self { what, cause, action }
+    }
+}
+
 impl AttemptView {
     /// Shows a row of the log to a caller. The configuration is as that caller may see it.
     pub fn new(attempt: Attempt, config: &Config, policy: &Policy, caller: &Caller) -> Self {
@@ -141,7 +147,7 @@ impl AttemptView {
             batch: row.batch.map(|batch| batch.id.to_string()),
             batch_events: row.batch.map(|batch| batch.events),
             split: row.is_split(),
-            explanation: explanation.map(|Explanation { what, cause, action }| ExplanationView { what, cause, action }),
+            explanation: explanation.map(ExplanationView::from),
             response_excerpt: if failed_without_body { row.detail.clone() } else { response.body },
             response_hidden: response.is_hidden,
             event_id: row.event_id,

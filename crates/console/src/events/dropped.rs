@@ -11,12 +11,13 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
 use futures_util::TryFutureExt;
-use futures_util::future::try_join4;
+use futures_util::future::try_join3;
+use recadero_api::endpoints::Depth;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, EventPath};
 use recadero_api::{Problem, Service};
-use recadero_core::advice::next_step::NextStep;
 use recadero_core::ids::EventId;
+use recadero_core::report::next_step::NextStep;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::replays::{ResendableEvent, StoredCopy};
 use recadero_core::store::seek::Seek;
@@ -116,14 +117,14 @@ async fn list(
         format!("{}/dropped{}{query}", tab.path, if query.is_empty() { "" } else { "?" })
     };
     let history = service.history(&at.workspace);
-    let (copies, replay, lost, views) = try_join4(
+    let (copies, replay, views) = try_join3(
         history.stored_copies(&at.endpoint).err_into::<Problem>(),
         service.find_replay(&at.workspace, &at.endpoint),
-        service.lost(&at.workspace, &endpoint),
         Views::find(&service, texts, (&at, &tab.path, &params), &endpoint, View::Dropped),
     )
     .await?;
-    let lost = lost.filter(|lost| lost.events_left(replay.as_ref()) > 0);
+    let report = service.report(page.url_access(), &at.workspace, &endpoint, Depth::Full).await;
+    let lost = report.missing.lost.filter(|_| report.missing.lost_events() > 0);
     let progress = ReplayProgress::new(&service, &page, &at, replay);
     let may_resend = may_resend(&page, &endpoint);
     let mut send_again = None;
@@ -152,11 +153,10 @@ async fn list(
         list.rows.iter().map(|event| (event.id.clone(), event.seq)).collect(),
     )
     .await?;
-    let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
-    let step = advice.next_step();
+    let step = report.next_step;
     let mut problem = None;
-    if advice.is_under_repair() && step.is_some_and(NextStep::is_repair) {
-        problem = Diagnosis::of(&service, &page, &tab.path, &endpoint, &advice).map(|diagnosis| diagnosis.summary);
+    if report.is_under_repair() && step.is_some_and(NextStep::is_repair) {
+        problem = Diagnosis::of(&service, &page, &tab.path, &endpoint, &report).map(|diagnosis| diagnosis.summary);
     }
     let mut controls = Controls::new(&service, &page, &at.workspace, format!("{}/dropped", tab.path)).await?;
     controls.views = Some(views);
@@ -173,13 +173,13 @@ async fn list(
         rows: list.rows.into_iter().filter_map(|event| row(&service, texts, event, &names)).collect(),
         links,
         filters,
-        send_again: send_again.map(|button| button.following(&advice)),
+        send_again: send_again.map(|button| button.following(&report)),
         discarded,
         progress,
         may_resend,
         step: if page.may_write() { step } else { None },
         problem,
-        probably_has: advice.accepted_status.map(texts.repair.probably_has),
+        probably_has: report.receiver.accepted_status.map(texts.repair.probably_has),
         texts,
         page,
     };

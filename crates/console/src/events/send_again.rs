@@ -10,12 +10,13 @@ use axum::extract::{RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
+use recadero_api::endpoints::Depth;
 use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service, audit};
-use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::failures::Advice;
+use recadero_core::report::Report;
+use recadero_core::report::next_step::NextStep;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::ReplayFilter;
 use recadero_history::{Cause, Limit, ReplayPlan};
@@ -67,8 +68,8 @@ impl SendAgain {
     }
 
     /// Makes it the main button if resending is the next step.
-    pub fn following(self, advice: &Advice) -> Self {
-        Self { is_recommended: advice.next_step() == Some(NextStep::Resend), ..self }
+    pub fn following(self, report: &Report) -> Self {
+        Self { is_recommended: report.next_step == Some(NextStep::Resend), ..self }
     }
 
     /// The button of a confirmation that adds the events which were skipped or discarded, or leaves them out again. It leads
@@ -133,12 +134,12 @@ async fn show_question(
         plan.missing.is_interrupted() || plan.missing.has(Cause::NotSearched(Limit::Count)) && !plan.is_estimate();
     selection.excludes_discarded = plan.filter.exclude_discarded;
     let page = page.in_workspace(&service, &at.workspace).await?;
-    let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
+    let report = service.report(page.url_access(), &at.workspace, &endpoint, Depth::Full).await;
     let related = Related {
         last_replay: ReplayProgress::find(&service, &page, &at).await?,
         alternative: SendAgain::switching_discarded(&page, &at, &form)?,
     };
-    Ok(ask(page, &at, (&endpoint, &advice), &selection, &plan, form.get("list"), related))
+    Ok(ask(page, &at, (&endpoint, &report), &selection, &plan, form.get("list"), related))
 }
 
 /// Finds the events that a form selects.
@@ -197,7 +198,7 @@ async fn replay(
 fn ask(
     page: Page,
     at: &EndpointPath,
-    (endpoint, advice): (&Endpoint, &Advice),
+    (endpoint, report): (&Endpoint, &Report),
     selection: &Selection,
     plan: &ReplayPlan,
     origin: &str,
@@ -236,10 +237,12 @@ fn ask(
     }
     sentences.push(texts.replay.order.to_owned());
     sentences.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
-    let note =
-        if selection.dropped == Some(false) { None } else { advice.accepted_status.map(texts.repair.probably_has) };
-    let needs_repair = advice.cause().is_some_and(|cause| cause.needs_repair());
-    let fails = needs_repair && !advice.is_delivery_doubtful();
+    let note = if selection.dropped == Some(false) {
+        None
+    } else {
+        report.receiver.accepted_status.map(texts.repair.probably_has)
+    };
+    let fails = report.would_fail();
     let warning = match warning {
         Some(warning) if fails => Some(format!("{} {warning}", texts.repair.not_repaired)),
         None if fails => Some(texts.repair.not_repaired.to_owned()),
@@ -253,9 +256,9 @@ fn ask(
     let question = Question {
         title: title(plan.events),
         warning,
-        check: arrival_check(texts, advice),
+        check: arrival_check(texts, report),
         note,
-        is_discouraged: needs_repair,
+        is_discouraged: report.receiver.failure().is_some(),
         period: plan.filter.until_ms.map(|until_ms| (Timestamp(since_ms), Timestamp(until_ms))),
         effects: sentences,
         last_replay: Some(related.last_replay),

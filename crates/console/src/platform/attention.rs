@@ -1,10 +1,8 @@
-//! What is wrong now, for administrators: failing endpoints, next retry first, disabled ones, most recent first, and the
-//! workspaces that they belong to.
+//! What is wrong now, for staff: the webhooks that fail, lack events or are disabled, and the workspaces that they belong to.
 //!
-//! Both lists have at most [`LIST_MAX`] endpoints. They are the ones that the store finds with a bounded read per
-//! partition ([`overview`](recadero_core::store::QueryStore::overview)), without visiting every endpoint.
+//! The page reads the reports of all endpoints that [may need a person](recadero_api::endpoints::attention), so its counts and
+//! filters cover all. Each list shows one page of them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use askama::Template;
@@ -12,43 +10,31 @@ use axum::Router;
 use axum::extract::State as Shared;
 use axum::response::Response;
 use axum::routing::get;
-use futures_util::{StreamExt, stream};
 use recadero_api::access::auth::Staff;
-use recadero_api::history::attempts::Filter;
+use recadero_api::endpoints::Reported;
+use recadero_api::endpoints::attention::Place;
 use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service};
-use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::ids::WorkspaceId;
 use recadero_core::process::roles::Census;
-use recadero_core::store::damage::Omissions;
 use recadero_core::store::ignored_types::IgnoredType;
-use recadero_core::store::records::{Attempt, Endpoint};
+use recadero_core::store::seek::Seek;
 
-use self::selection::{Count, Criterion, Selection, SelectionLink};
-use super::workspace_link::{WorkspaceLink, readable_recipients, readable_record};
+use self::hosts::Hosts;
+use self::rows::{Row, WorkspaceRow};
+use self::selection::{Count, Criterion, Entry, Group, Selection, SelectionLink};
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
-use crate::webhooks::state::{State, StateWithCause};
-use crate::widgets::result;
+use crate::widgets::list_page::{self, ListPage, PageLinks};
 use crate::widgets::timestamp::{Age, Timestamp};
-use crate::widgets::webhook_name::WebhookName;
 
+mod hosts;
 mod owner;
+mod rows;
 mod selection;
 
-/// The lists, by their names in the page's URL.
-const FAILING: &str = "failing";
-const DISABLED: &str = "disabled";
-
-/// Endpoints per list.
-const LIST_MAX: usize = 25;
-
-/// The number of attempts in which the beginning of a webhook's failures is searched.
-const ATTEMPTS_MAX: usize = 100;
-
-/// The number of workspaces that are read at the same time.
-const CONCURRENT_READS: usize = 16;
+/// Rows per page of a list.
+const PAGE_ROWS: usize = 25;
 
 #[derive(Template)]
 #[template(path = "console/platform/attention.html")]
@@ -58,18 +44,21 @@ struct NeedsAttention {
     texts: &'static Texts,
     /// What is wrong with the installation itself.
     faults: Vec<Text>,
-    figures: [Figure; 6],
+    figures: Vec<Figure>,
     /// Whether no webhook needs attention.
     is_all_well: bool,
     /// Whether a part of the store was skipped.
     is_incomplete: bool,
     path: String,
     selection: Selection,
-    /// How many webhooks have the same cause or host, with the title of each group.
-    groups: [(Text, Vec<Count>); 2],
+    /// How many webhooks have the same cause, and the same host.
+    causes: Vec<Count>,
+    main_hosts: Vec<Count>,
+    all_hosts: SelectionLink,
+    /// The table of all hosts, which replaces the lists.
+    hosts: Option<Hosts>,
     workspaces: Vec<WorkspaceRow>,
     lists: Vec<List>,
-    list_limit: String,
     /// The event types that were discarded, and when.
     ignored: Vec<(IgnoredType, Timestamp)>,
 }
@@ -85,32 +74,10 @@ struct List {
     id: &'static str,
     title: Text,
     empty: Text,
+    /// How many webhooks it has on all pages.
+    count: String,
     rows: Vec<Row>,
-}
-
-struct Row {
-    path: String,
-    name: WebhookName,
-    workspace: WorkspaceLink,
-    state: StateWithCause,
-    /// Whether the owner was told, if the webhook is disabled.
-    notices: Vec<String>,
-    /// The error of the last attempt, and when it was.
-    last_error: Option<(String, Timestamp)>,
-    /// The first failure after the last delivery: what the time means, and the time.
-    failing_since: Option<(Text, Timestamp)>,
-    queued: u64,
-    oldest: Option<Age>,
-}
-
-/// A workspace with the webhooks that are in the lists.
-struct WorkspaceRow {
-    link: WorkspaceLink,
-    plan: String,
-    notified: String,
-    failing: usize,
-    disabled: usize,
-    queued: u64,
+    links: PageLinks,
 }
 
 pub fn routes() -> Router<Arc<Service>> {
@@ -133,163 +100,86 @@ async fn needs_attention(
     Shared(service): Shared<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    let (texts, selection) = (page.texts, Selection::of(&params));
+    let texts = page.texts;
+    let selection = Selection::of(&params);
     let path = format!("{}/trouble", page.base());
     let omissions = service.omissions();
-    let overview = service.overview(LIST_MAX, &omissions).await?;
-    let mut disabled = service.readable_endpoints(page.url_access(), &overview.disabled, &omissions).await;
-    disabled.retain(|(_, endpoint)| endpoint.disabled.is_some());
-    let mut failing = service.readable_endpoints(page.url_access(), &overview.suspect, &omissions).await;
-    failing.retain(|(_, endpoint)| endpoint.disabled.is_none());
-    let oldest_ms = disabled.iter().chain(&failing).filter_map(|(_, endpoint)| endpoint.oldest_ms).min();
+    let overview = service.overview(1, &omissions).await?;
+    let places = service.attention(&omissions).await?;
+    let reported = service.reported_at(page.url_access(), &places, &omissions).await;
+    let mut entries: Vec<_> = reported.into_iter().filter_map(|it| Entry::of(&service, texts, it)).collect();
+    entries.sort_by(|one, other| one.place.cmp(&other.place));
+    let selected: Vec<_> = entries.iter().filter(|entry| selection.matches(entry)).collect();
+
+    let mut lists = Vec::new();
+    let mut shown: Vec<&Reported> = Vec::new();
+    for group in Group::ALL.into_iter().filter(|group| selection.shows(*group)) {
+        let all: Vec<_> = selected.iter().copied().filter(|entry| entry.group == group).collect();
+        let seek = if selection.has_one_list() { list_page::seek(&params, Place::parse)? } else { Seek::First };
+        let rows = seek.select(all.iter().copied(), PAGE_ROWS + 1, |entry, place| entry.place.cmp(place));
+        let href = |cursor: &str| selection.page_of(&path, group.as_str(), cursor);
+        let Some(list) = ListPage::new(&seek, rows, PAGE_ROWS, |entry| entry.place.to_text()) else {
+            return Ok(page.context.redirect_back(&href("")));
+        };
+        let endpoints: Vec<_> = list.rows.iter().map(|entry| &entry.reported).collect();
+        let (title, empty) = group.titles(texts);
+        lists.push(List {
+            id: group.as_str(),
+            title,
+            empty,
+            count: (texts.webhooks.total)(all.len()),
+            rows: rows::endpoints(&service, &page, &endpoints, &omissions).await,
+            links: list.links(texts, href),
+        });
+        shown.extend(endpoints);
+    }
+    let mut hosts = None;
+    if selection.shows_hosts() {
+        hosts = Hosts::of(texts, &selection, &path, &selected, &params)?;
+        if hosts.is_none() {
+            return Ok(page.context.redirect_back(&selection.page_of(&path, selection::HOSTS, "")));
+        }
+    }
+
+    let oldest_ms = entries.iter().filter_map(|entry| entry.reported.endpoint.oldest_ms).min();
     let oldest = oldest_ms.map_or(texts.terms.none.to_owned(), |at_ms| Age::new(at_ms, service.now_ms()).text());
-    let count = |status| {
-        let count = overview.endpoints.iter().find(|(other, _)| *other == status).map_or(0, |(_, count)| *count);
-        count.to_string()
+    let with_status = |status| {
+        overview.endpoints.iter().find(|(other, _)| *other == status).map_or(0, |(_, count)| *count).to_string()
     };
+    let in_group = |group| entries.iter().filter(|entry| entry.group == group).count().to_string();
     let figure = |name, value| Figure { name, value, link: None };
-    let linked = |name, value, list| Figure { name, value, link: Some(selection.link(&path, Criterion::List, list)) };
-    let more = if overview.suspect.len() < LIST_MAX { "" } else { "+" };
-    let figures = [
-        linked(texts.attention.failing, format!("{}{more}", failing.len()), FAILING),
-        linked(texts.attention.disabled, count(EndpointStatus::Disabled), DISABLED),
-        figure(texts.attention.paused, count(EndpointStatus::Paused)),
-        figure(texts.attention.enabled, count(EndpointStatus::Enabled)),
+    let linked = |name, value, group: Group| Figure {
+        name,
+        value,
+        link: Some(selection.link(&path, Criterion::List, group.as_str())),
+    };
+    let figures = vec![
+        linked(texts.attention.failing, in_group(Group::Failing), Group::Failing),
+        linked(texts.attention.missing, in_group(Group::Missing), Group::Missing),
+        linked(texts.attention.disabled, with_status(EndpointStatus::Disabled), Group::Disabled),
+        figure(texts.attention.paused, with_status(EndpointStatus::Paused)),
+        figure(texts.attention.enabled, with_status(EndpointStatus::Enabled)),
         figure(texts.queue.title, overview.backlog_events.to_string()),
         figure(texts.terms.oldest_event, oldest),
     ];
-    let listed: Vec<_> = failing.iter().chain(&disabled).collect();
-    let is_all_well = listed.is_empty();
-    let groups = [
-        (texts.attention.by_cause, selection.count_causes(&service, texts, &path, &listed)),
-        (texts.attention.by_host, selection.count_hosts(texts, &path, &listed)),
-    ];
-    failing.retain(|(_, endpoint)| selection.has_list(FAILING) && selection.matches(endpoint));
-    disabled.retain(|(_, endpoint)| selection.has_list(DISABLED) && selection.matches(endpoint));
-    let workspaces = workspaces(&service, &page, &failing, &disabled, &omissions).await;
-    let mut lists = vec![
-        List {
-            id: FAILING,
-            title: texts.attention.failing_list,
-            empty: texts.attention.none_failing,
-            rows: rows(&service, &page, failing, &omissions).await,
-        },
-        List {
-            id: DISABLED,
-            title: texts.attention.disabled_list,
-            empty: texts.attention.none_disabled,
-            rows: rows(&service, &page, disabled, &omissions).await,
-        },
-    ];
-    lists.retain(|list| selection.has_list(list.id));
-    let breadcrumbs = vec![Breadcrumb::current(texts.attention.title)];
-    let list_limit = (texts.attention.list_limit)(LIST_MAX);
+    let workspaces = rows::workspaces(&service, &page, &shown, &selected, &omissions).await;
     let ignored = service.ignored_types(&omissions).await;
     Ok(show(&NeedsAttention {
         ignored: ignored.into_iter().map(|ignored| (ignored.clone(), Timestamp(ignored.at_ms))).collect(),
-        breadcrumbs,
+        breadcrumbs: vec![Breadcrumb::current(texts.attention.title)],
         texts,
         faults: faults(&service, texts),
         figures,
-        is_all_well,
+        is_all_well: entries.is_empty(),
         is_incomplete: omissions.is_incomplete(),
+        causes: selection.count_causes(texts, &path, &entries),
+        main_hosts: selection.count_hosts(texts, &path, &entries),
+        all_hosts: selection.link(&path, Criterion::List, selection::HOSTS),
+        hosts,
         path,
         selection,
-        groups,
         workspaces,
         lists,
-        list_limit,
         page,
     }))
-}
-
-/// The workspaces of the endpoints, those with the most failing and disabled webhooks first.
-async fn workspaces(
-    service: &Service,
-    page: &Page,
-    failing: &[(WorkspaceId, Endpoint)],
-    disabled: &[(WorkspaceId, Endpoint)],
-    omissions: &Omissions,
-) -> Vec<WorkspaceRow> {
-    let mut found = BTreeMap::<&WorkspaceId, (usize, usize, u64)>::new();
-    for (workspace, endpoint) in failing {
-        let (failing, _, queued) = found.entry(workspace).or_default();
-        (*failing, *queued) = (*failing + 1, *queued + endpoint.backlog_events);
-    }
-    for (workspace, endpoint) in disabled {
-        let (_, disabled, queued) = found.entry(workspace).or_default();
-        (*disabled, *queued) = (*disabled + 1, *queued + endpoint.backlog_events);
-    }
-    let read = async |(id, (failing, disabled, queued)): (&WorkspaceId, (usize, usize, u64))| {
-        let record = readable_record(service, id, omissions).await;
-        WorkspaceRow {
-            link: WorkspaceLink::new(page, id, &record),
-            notified: readable_recipients(service, id, &record, omissions).await,
-            plan: if record.plan.is_empty() { service.policy.plans.default.clone() } else { record.plan },
-            failing,
-            disabled,
-            queued,
-        }
-    };
-    let mut rows: Vec<_> = stream::iter(found).map(read).buffered(CONCURRENT_READS).collect().await;
-    rows.sort_by_key(|row: &WorkspaceRow| std::cmp::Reverse(row.failing + row.disabled));
-    rows
-}
-
-async fn rows(
-    service: &Service,
-    page: &Page,
-    endpoints: Vec<(WorkspaceId, Endpoint)>,
-    omissions: &Omissions,
-) -> Vec<Row> {
-    let rows = stream::iter(endpoints).map(|endpoint| row(service, page, endpoint, omissions));
-    let rows: Vec<_> = rows.buffered(CONCURRENT_READS).collect().await;
-    // The log has the cause of a problem.
-    omissions.include(rows.iter().any(Result::is_err));
-    rows.into_iter().flatten().collect()
-}
-
-async fn row(
-    service: &Service,
-    page: &Page,
-    (workspace, endpoint): (WorkspaceId, Endpoint),
-    omissions: &Omissions,
-) -> Result<Row, Problem> {
-    let texts = page.texts;
-    let state = State::find(service, &workspace, &endpoint).await?;
-    let last_error = endpoint.last_attempt.as_ref().filter(|last| last.row.outcome != Outcome::Delivered);
-    let failing_since = match last_error {
-        Some(_) => failing_since(service, texts, &workspace, &endpoint).await?,
-        None => None,
-    };
-    let workspace_path = format!("{}/workspaces/{workspace}", page.base());
-    Ok(Row {
-        path: format!("{workspace_path}/endpoints/{}", endpoint.id),
-        name: WebhookName::of(&endpoint),
-        workspace: WorkspaceLink::find(service, page, &workspace, omissions).await,
-        state: StateWithCause::new(service, texts, state, &endpoint),
-        notices: owner::notices(service, texts, &workspace, &endpoint).await?,
-        last_error: last_error.map(|last| {
-            (result::label(texts, &last.row, endpoint.config.timeout_under(&service.policy)), Timestamp(last.at_ms))
-        }),
-        failing_since,
-        queued: endpoint.backlog_events,
-        oldest: endpoint.oldest_ms.map(|at_ms| Age::new(at_ms, service.now_ms())),
-    })
-}
-
-/// The first failure after the last delivery, or the earliest one that was found.
-async fn failing_since(
-    service: &Service,
-    texts: &Texts,
-    workspace: &WorkspaceId,
-    endpoint: &Endpoint,
-) -> Result<Option<(Text, Timestamp)>, Problem> {
-    let attempts = service.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS_MAX).await?;
-    let is_delivered = |attempt: &&Attempt| attempt.row.outcome == Outcome::Delivered && !attempt.is_test();
-    let is_older = attempts.len() == ATTEMPTS_MAX && !attempts.iter().any(|attempt| is_delivered(&attempt));
-    let label = if is_older { texts.attention.failing_since_before } else { texts.attention.failing_since };
-    let failures = attempts.iter().filter(|attempt| !attempt.is_test()).take_while(|attempt| !is_delivered(attempt));
-    let first = failures.filter(|attempt| matches!(attempt.row.outcome, Outcome::Failed(_))).last();
-    Ok(first.map(|first| (label, Timestamp(first.at_ms))))
 }

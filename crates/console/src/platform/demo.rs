@@ -10,13 +10,14 @@ use axum::routing::{get, post};
 use recadero_api::console::demo::{CaughtEmail, Receiver};
 use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::report::state::StateName;
 
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::layout::problem;
 use crate::texts::{Text, Texts};
-use crate::webhooks::state::State;
+use crate::webhooks::state::state_name;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::webhook_name::WebhookName;
 
@@ -42,7 +43,7 @@ impl DemoPage {
 struct Row {
     receiver: Receiver,
     name: WebhookName,
-    state: State,
+    state: StateName,
     state_label: Text,
     queued: u64,
 }
@@ -64,11 +65,11 @@ async fn show_demo(page: Page, Shared(service): Shared<Arc<Service>>) -> Result<
     for receiver in receivers {
         // The user may have deleted the endpoint.
         let Some(endpoint) = endpoints.iter().find(|endpoint| endpoint.id == receiver.endpoint) else { continue };
-        let state = State::find(&service, &workspace, endpoint).await?;
+        let state = state_name(&service, &workspace, endpoint).await;
         rows.push(Row {
             name: WebhookName::of(endpoint),
             state,
-            state_label: state.label(texts),
+            state_label: (texts.state.label)(state),
             queued: endpoint.backlog_events,
             receiver,
         });

@@ -12,6 +12,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
+use recadero_api::endpoints::Depth;
 use recadero_api::endpoints::create::Create;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::fields::LANES_MAX;
@@ -21,8 +22,8 @@ use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::serve::changes::Change;
 use recadero_api::{Caller, Code, Errors, Problem, ProblemReason, Service};
 use recadero_core::advice::known_answers::is_unsupported_chat;
-use recadero_core::advice::next_step::NextStep;
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::report::next_step::NextStep;
 use recadero_core::routing::conditions::Conditions;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::subscription::ALL_EVENTS;
@@ -344,13 +345,14 @@ async fn save(
 /// works again, which only a test can show.
 async fn still_needs_other_url(service: &Service, page: &Page, at: &EndpointPath) -> bool {
     let Ok(endpoint) = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await else { return false };
-    service.advice(page.url_access(), &at.workspace, &endpoint).await.next_step() == Some(NextStep::ChangeUrl)
+    service.report(page.url_access(), &at.workspace, &endpoint, Depth::List).await.next_step
+        == Some(NextStep::ChangeUrl)
 }
 
 /// The page that follows the form of an endpoint, below the console's path. A repair continues on the overview.
 async fn way_back(service: &Service, page: &Page, at: &EndpointPath, endpoint: &Endpoint) -> String {
     let is_repair = endpoint.disabled.is_some()
-        || service.advice(page.url_access(), &at.workspace, endpoint).await.is_under_repair();
+        || service.report(page.url_access(), &at.workspace, endpoint, Depth::List).await.is_under_repair();
     if is_repair { endpoint_path(at) } else { format!("{}/settings", endpoint_path(at)) }
 }
 

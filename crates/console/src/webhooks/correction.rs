@@ -3,14 +3,14 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_core::advice::cause::Cause;
-use recadero_core::advice::next_step::NextStep;
-use recadero_core::failures::Advice;
+use recadero_core::report::Report;
+use recadero_core::report::next_step::NextStep;
 use recadero_core::store::records::Endpoint;
 
 use crate::layout::page::Page;
 use crate::texts::{Text, Texts};
 
-/// A part of a page. It is empty if the advice has neither.
+/// A part of a page. It is empty if the report has neither.
 #[derive(Template)]
 #[template(path = "console/webhooks/correction.html")]
 pub struct Correction {
@@ -31,25 +31,25 @@ pub struct Correction {
 impl HtmlSafe for Correction {}
 
 impl Correction {
-    pub fn new(page: &Page, path: &str, endpoint: &Endpoint, advice: &Advice) -> Self {
+    pub fn new(page: &Page, path: &str, endpoint: &Endpoint, report: &Report) -> Self {
         let has_addresses = !page.context.options.egress_addresses.is_empty();
         Self {
             page: page.clone(),
             path: path.to_owned(),
-            step: if page.may_write() { advice.next_step() } else { None },
-            check: check(page.texts, advice),
+            step: if page.may_write() { report.next_step } else { None },
+            check: check(page.texts, report),
             version: endpoint.config.version,
             is_chat: endpoint.config.format.is_chat(),
-            names_addresses: has_addresses && advice.cause().is_some_and(Cause::is_filter),
+            names_addresses: has_addresses && report.receiver.cause().is_some_and(Cause::is_filter),
         }
     }
 }
 
 /// The warning above *Enable* and *Resend*, if the receiver's answer does not show that events arrive.
-pub fn arrival_check(texts: &Texts, advice: &Advice) -> Option<String> {
-    advice.is_delivery_doubtful().then(|| format!("{} {}", check(texts, advice), texts.repair.otherwise_lost))
+pub fn arrival_check(texts: &Texts, report: &Report) -> Option<String> {
+    report.receiver.is_delivery_doubtful().then(|| format!("{} {}", check(texts, report), texts.repair.otherwise_lost))
 }
 
-fn check(texts: &Texts, advice: &Advice) -> Text {
-    if advice.state.is_tested { texts.repair.check_test } else { texts.repair.check_events }
+fn check(texts: &Texts, report: &Report) -> Text {
+    if report.receiver.is_tested() { texts.repair.check_test } else { texts.repair.check_events }
 }

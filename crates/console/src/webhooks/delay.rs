@@ -1,89 +1,93 @@
-//! What delays the events of a webhook that works, in words.
+//! The delay in a webhook's [`Report`], in words.
 
-use recadero_api::endpoints::forecast::Forecast;
-use recadero_api::endpoints::health::{Health, HealthState};
-use recadero_api::endpoints::lag::{Lag, about};
+use recadero_core::advice::cause::Cause;
+use recadero_core::process::clock::about;
+use recadero_core::report::Report;
+use recadero_core::report::delay::{Brake, CatchUp, Delay, Lag};
+use recadero_core::report::next_step::NextStep;
+use recadero_core::report::remedies::Remedy;
+use recadero_core::report::state::State;
 use recadero_core::store::scans::Discard;
 
 use crate::texts::Texts;
-use crate::widgets::timestamp::duration;
+use crate::widgets::timestamp::{duration, duration_ms};
 
-pub struct Delay {
+/// The time of a request is worth naming from this many microseconds on, if the backlog takes at least so many milliseconds.
+const NAMED_REQUEST_US_MIN: u64 = 50_000;
+const NAMED_WAIT_MS_MIN: u64 = 10_000;
+
+pub struct DelayNote {
     pub text: String,
     /// Whether the owner should do something.
     pub is_warning: bool,
 }
 
-impl Delay {
-    /// What the measured speeds say.
-    pub fn measured(texts: &Texts, health: &Health, forecast: Forecast) -> Self {
-        let texts = &texts.delay;
-        let mut late = (texts.late)(&duration(forecast.delay));
-        if forecast.is_full {
-            late = format!("{} {late}", texts.full);
-        }
-        if let Some(pace) = health.found_pace {
-            late = format!("{} {late}", (texts.found_pace)(pace));
-        }
-        if let Some(time) = forecast.catch_up {
-            return Self { text: format!("{late} {}", (texts.catches_up)(&duration(time))), is_warning: false };
-        }
-        let mut sentences = vec![late.as_str(), texts.stays_behind];
-        if health.is_overloaded || health.state == HealthState::Paced && health.found_pace.is_none() {
-            sentences.push(texts.overloaded);
-        }
-        Self { text: sentences.join(" "), is_warning: true }
-    }
-
-    /// What to say about a webhook that is behind, if neither a forecast nor its health says anything.
-    pub fn estimated(texts: &Texts, lag: &Lag) -> Option<Self> {
-        if !lag.is_behind || lag.remedies.is_empty() {
-            return None;
-        }
-        let text = match lag.delay_ms {
-            Some(delay_ms) => (texts.delay.late)(&duration(about(delay_ms))),
-            None if lag.speed.chat_interval_us.is_some() => texts.speed_up.chat_limit.to_owned(),
-            None => return None,
-        };
-        Some(Self { text, is_warning: false })
-    }
-
-    /// Adds the best remedy, if the delay will not end soon by itself.
-    pub fn advise(&mut self, texts: &Texts, lag: &Lag) {
-        self.is_warning |= lag.is_lasting;
-        if let Some(remedy) = lag.remedies.first()
-            && self.is_warning
-        {
-            self.text = format!("{} {}", self.text, (texts.speed_up.advice)(*remedy));
-        }
-    }
-
+impl DelayNote {
     pub fn of_discard(texts: &Texts, discard: Discard) -> Self {
         let text = if discard.enables { texts.enable.still_discarding } else { texts.enable.discarding };
         Self { text: text.to_owned(), is_warning: false }
     }
 
-    /// Returns `None` if nothing but earlier events delays an event, or if the endpoint's state explains the delay.
-    pub fn of(texts: &Texts, health: &Health) -> Option<Self> {
-        let texts = &texts.delay;
-        if health.needs_rate {
-            return Some(Self { text: texts.needs_rate.to_owned(), is_warning: false });
+    /// Returns `None` if nothing but a few earlier events delays an event, or if a failure explains the delay.
+    pub fn of(texts: &Texts, report: &Report) -> Option<Self> {
+        let delay = report.delay.filter(|_| !matches!(report.state, State::Failing(_)))?;
+        let mut sentences = Vec::new();
+        if delay.is_overflowing {
+            sentences.push(texts.delay.full.to_owned());
         }
-        let backlog_time = health.backlog_time.map(|time| (texts.backlog_time)(&duration(time)));
-        let text = match (health.state, backlog_time) {
-            (HealthState::Starting, _) => match health.slowed_for {
-                Some(time) => (texts.slowed)(&duration(time)),
-                None => texts.starting.to_owned(),
-            },
-            (HealthState::Ok | HealthState::Paced, Some(backlog_time)) if health.is_overloaded => {
-                format!("{} {backlog_time}", texts.overloaded)
-            }
-            (HealthState::Paced, Some(backlog_time)) => match health.found_pace {
-                Some(pace) => format!("{} {backlog_time}", (texts.found_pace)(pace)),
-                None => backlog_time,
-            },
-            _ => return None,
-        };
-        Some(Self { text, is_warning: health.is_overloaded })
+        match delay.brake {
+            Some(Brake::FoundPace(pace)) => sentences.push((texts.delay.found_pace)(pace)),
+            Some(Brake::GentleStart { .. }) if delay.is_measured => {}
+            Some(Brake::GentleStart { slowed_ms: 0 }) => sentences.push(texts.delay.starting.to_owned()),
+            Some(Brake::GentleStart { slowed_ms }) => sentences.push((texts.delay.slowed)(&time(slowed_ms))),
+            Some(Brake::Rate) | None => {}
+        }
+        sentences.extend(times(texts, report, &delay));
+        if delay.exceeds_rate() {
+            sentences.push(texts.delay.overloaded.to_owned());
+        }
+        let is_warning = report.next_step == Some(NextStep::SpeedUp);
+        if let Some(remedy) = report.remedies.first().filter(|_| is_warning) {
+            sentences.push((texts.speed_up.advice)(*remedy).to_owned());
+        }
+        (!sentences.is_empty()).then(|| Self { text: sentences.join(" "), is_warning })
     }
+}
+
+/// How late new events are, and when the backlog is gone.
+fn times(texts: &Texts, report: &Report, delay: &Delay) -> Vec<String> {
+    let texts = &texts.delay;
+    let is_paced = matches!(delay.brake, Some(Brake::Rate | Brake::FoundPace(_)));
+    let mut sentences = Vec::new();
+    match (delay.wait_ms, report.paced_ms) {
+        (Some(wait_ms), _) if delay.is_measured => sentences.push((texts.late)(&time(wait_ms))),
+        (Some(_), Some(paced_ms)) if is_paced => sentences.push((texts.backlog_time)(&time(paced_ms))),
+        (Some(wait_ms), _) if delay.lag >= Lag::Behind => sentences.push((texts.late)(&time(wait_ms))),
+        _ => {}
+    }
+    match delay.catch_up {
+        CatchUp::InMs(ms) => sentences.push((texts.catches_up)(&time(ms))),
+        CatchUp::Never => sentences.push(texts.stays_behind.to_owned()),
+        CatchUp::Unknown => {}
+    }
+    sentences
+}
+
+/// What would help, if events pile up only because each request takes long.
+pub fn suggestion(texts: &Texts, report: &Report) -> Option<String> {
+    let delay = report.delay.filter(|delay| delay.cause == Some(Cause::SlowReceiver) && delay.brake.is_none())?;
+    let is_worth_naming = report.speed.request_us >= NAMED_REQUEST_US_MIN && delay.wait_ms? >= NAMED_WAIT_MS_MIN;
+    if delay.lag == Lag::Burst || !is_worth_naming || report.is_overdue || report.state.has_failures() {
+        return None;
+    }
+    let request_time = duration_ms(report.speed.request_us / 1_000);
+    match report.remedies.first()? {
+        Remedy::Lanes => Some((texts.speed_up.lanes_suggestion)(&request_time)),
+        Remedy::Batches => Some((texts.batches.suggestion)(&request_time)),
+        _ => None,
+    }
+}
+
+fn time(ms: u64) -> String {
+    duration(about(ms))
 }

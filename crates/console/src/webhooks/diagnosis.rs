@@ -4,8 +4,11 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::Service;
 use recadero_core::advice::cause::Cause;
-use recadero_core::advice::next_step::{NextStep, Sending};
-use recadero_core::failures::Advice;
+use recadero_core::report::Report;
+use recadero_core::report::delay::Lag;
+use recadero_core::report::next_step::NextStep;
+use recadero_core::report::receiver::{Latest, Verdict};
+use recadero_core::report::state::State;
 use recadero_core::store::records::Endpoint;
 use recadero_texts::Explanation;
 
@@ -33,55 +36,68 @@ impl HtmlSafe for Diagnosis {}
 
 impl Diagnosis {
     /// `None` if nothing is wrong, or the receiver is not the reason why events wait. `path` is that of the endpoint's page.
-    pub fn of(service: &Service, page: &Page, path: &str, endpoint: &Endpoint, advice: &Advice) -> Option<Self> {
-        if matches!(advice.state.sending, Sending::OnHold | Sending::Unverified) {
+    pub fn of(service: &Service, page: &Page, path: &str, endpoint: &Endpoint, report: &Report) -> Option<Self> {
+        if matches!(report.state, State::Paused | State::Postponed | State::Unverified { .. }) {
             return None;
         }
         let texts = &page.texts.repair;
-        let correction = Correction::new(page, path, endpoint, advice);
+        let correction = Correction::new(page, path, endpoint, report);
         let mut diagnosis = Self { sibling: None, summary: String::new(), action: None, link: None, correction };
-        if let Some(shares) = &advice.shares
-            && let Some((sibling, failures)) = shares.main_sibling()
-        {
-            let name = WebhookName::of(sibling).text();
-            let sentence = (texts.sibling)(&name, *failures, shares.own);
-            if advice.blamed_sibling().is_some() {
+        if let Some(blame) = &report.blame {
+            let name = blame.endpoint.as_ref().map(|culprit| WebhookName::of(culprit).text());
+            let sentence =
+                (texts.sibling)(name.as_deref().unwrap_or(texts.deleted_sibling), blame.failures, blame.own_failures);
+            if blame.is_bystander {
                 let endpoints_path = path.strip_suffix(endpoint.id.as_str()).unwrap_or(path);
                 diagnosis.summary = sentence;
-                diagnosis.action = Some(texts.sibling_next.to_owned());
-                diagnosis.link = Some(((texts.open)(&name), format!("{endpoints_path}{}", sibling.id)));
+                diagnosis.action = Some((texts.sibling_next)(blame.standing).to_owned());
+                diagnosis.link = name.map(|name| ((texts.open)(&name), format!("{endpoints_path}{}", blame.id)));
                 return Some(diagnosis);
             }
             diagnosis.sibling = Some(sentence);
         }
-        let follows_failure = advice.state.is_tested && advice.state.has_failed;
-        let summary = match &advice.latest {
-            Some((_, Cause::Delivered | Cause::WebPage)) if !follows_failure => return None,
-            Some((_, Cause::Delivered | Cause::WebPage)) if advice.state.has_changed => texts.changed_since_test,
-            Some((_, Cause::Delivered)) => texts.passed,
-            Some((_, Cause::WebPage)) => texts.web_page,
-            Some((attempt, cause)) => {
-                let config = Some(&endpoint.config);
-                let explanation = Explanation::of_row(page.context.locale, &attempt.row, config, &service.policy)?;
+        let (locale, config) = (page.context.locale, &endpoint.config);
+        if let Some(explanation) = Explanation::of_report(locale, report, config, &service.policy) {
+            // The note about the delay has the remedy, and a webhook that catches up soon needs none.
+            if report.state == State::Behind && report.lag() < Lag::Lasting {
+                return None;
+            }
+            diagnosis.summary = format!("{} {}", explanation.what, explanation.cause);
+            diagnosis.add_action(page, path, report, explanation.action);
+            return Some(diagnosis);
+        }
+        let receiver = &report.receiver;
+        let follows_failure = receiver.is_tested() && receiver.has_failed;
+        let summary = match &receiver.latest {
+            Some(Latest { cause: Cause::Delivered | Cause::WebPage, .. }) if !follows_failure => return None,
+            Some(Latest { cause: Cause::Delivered | Cause::WebPage, is_outdated: true, .. }) => {
+                texts.changed_since_test
+            }
+            Some(Latest { cause: Cause::Delivered, .. }) => texts.passed,
+            Some(Latest { cause: Cause::WebPage, .. }) => texts.web_page,
+            Some(Latest { attempt, .. }) => {
+                let explanation = Explanation::of_row(locale, &attempt.row, Some(config), &service.policy)?;
                 diagnosis.summary = format!("{} {}", explanation.what, explanation.cause);
-                diagnosis.add_action(page, path, advice, *cause, explanation.action);
+                diagnosis.action = Some(explanation.action);
                 return Some(diagnosis);
             }
-            None if advice.state.has_failed => texts.changed,
-            None if advice.state.sending == Sending::DisabledByFailures => texts.expired,
+            None if receiver.has_failed => texts.changed,
+            None if matches!(report.state, State::DisabledAutomatically { .. }) => texts.expired,
             None => return None,
         };
         summary.clone_into(&mut diagnosis.summary);
         Some(diagnosis)
     }
 
-    fn add_action(&mut self, page: &Page, path: &str, advice: &Advice, cause: Cause, action: String) {
+    fn add_action(&mut self, page: &Page, path: &str, report: &Report, action: String) {
         let texts = &page.texts.repair;
-        match advice.next_step() {
+        match (report.next_step, report.state) {
+            (_, State::Behind) => {}
+            (None, State::Limited { .. }) => self.action = Some(page.texts.overview.limited_changed.to_owned()),
             // Its button has its own words.
-            Some(NextStep::AcceptStatus(_)) if page.may_write() => {}
-            Some(NextStep::Test) if cause.needs_repair() => {
-                let is_changed = advice.state.has_changed;
+            (Some(NextStep::AcceptStatus(_)), _) if page.may_write() => {}
+            (Some(NextStep::Test), _) => {
+                let is_changed = report.receiver.verdict == Verdict::Untested;
                 self.action = Some(if is_changed { format!("{action} {}", texts.changed) } else { action });
                 self.link = page.may_choose_urls().then(|| (texts.change_url.to_owned(), format!("{path}/edit#url")));
             }

@@ -10,26 +10,26 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::endpoints::lag::about;
+use recadero_api::endpoints::Depth;
 use recadero_api::endpoints::{Backlog, Enabled};
 use recadero_api::history::attempts::Filter;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Code, Problem, Service, UrlAccess, audit};
-use recadero_core::advice::cause::Cause;
-use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::process::clock::about;
+use recadero_core::report::next_step::NextStep;
+use recadero_core::report::remedies::Speed;
 use recadero_core::reporting::audit::AuditAction;
 use recadero_core::reporting::delay_warnings::LATE_AFTER_MS;
-use recadero_core::reporting::remedies::Speed;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use tokio::time::{Instant, sleep};
 
 use super::actions::origin;
 use super::correction::arrival_check;
-use super::delay::Delay;
+use super::delay::DelayNote;
 use super::figures::{Figures, Undelivered};
 use super::questions::{self, endpoint_path, from_field};
 use super::quick_test::{Place, QuickTest};
@@ -83,7 +83,7 @@ async fn ask(
         return Ok(page.context.redirect(&back));
     }
     if let Some(discard) = service.discard(&at.workspace, &endpoint).await? {
-        return Ok(Flash::warning(Delay::of_discard(page.texts, discard).text).redirect(&page, &back));
+        return Ok(Flash::warning(DelayNote::of_discard(page.texts, discard).text).redirect(&page, &back));
     }
     let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = &page.texts.enable;
@@ -95,17 +95,17 @@ async fn ask(
         (false, _) => (texts.question, texts.effect),
     };
     let mut effects = vec![effect.to_owned()];
-    let advice = service.advice(page.url_access(), &at.workspace, &endpoint).await;
-    let note = if restorable > 0 { advice.accepted_status.map(page.texts.repair.probably_has) } else { None };
+    let report = service.report(page.url_access(), &at.workspace, &endpoint, Depth::Full).await;
+    let note = if restorable > 0 { report.receiver.accepted_status.map(page.texts.repair.probably_has) } else { None };
     effects.extend((dropped > restorable).then(|| (texts.not_restorable)(dropped - restorable)));
     effects.extend((endpoint.dropped.gone > 0).then(|| (texts.gone)(endpoint.dropped.gone)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
     let figures = Figures::new(page.texts, path, Undelivered::of(&endpoint, service.now_ms()));
-    let test = QuickTest::new(&service, &page, &at, &endpoint, &advice, Place::Enable);
-    let is_discouraged = test.is_some() && advice.next_step().is_some_and(NextStep::is_repair);
-    let fails = is_discouraged && advice.cause().is_some_and(Cause::needs_repair) && !advice.is_delivery_doubtful();
+    let test = QuickTest::new(&service, &page, &at, &endpoint, &report, Place::Enable);
+    let is_discouraged = test.is_some() && report.next_step.is_some_and(NextStep::is_repair);
+    let fails = is_discouraged && report.would_fail();
     let question = Question {
-        check: arrival_check(page.texts, &advice),
+        check: arrival_check(page.texts, &report),
         note,
         warning: fails.then(|| page.texts.repair.not_repaired.to_owned()),
         is_discouraged,
@@ -114,7 +114,7 @@ async fn ask(
         test,
         effects,
         legend: texts.legend,
-        choices: choices(&service, page.texts, &endpoint, restorable, service.speed(&at.workspace, &endpoint).await),
+        choices: choices(&service, page.texts, &endpoint, restorable, report.speed),
         fields: from_field(&at, &back),
         button: page.texts.enable_label(&endpoint).to_owned(),
         action: format!("{}/enable", endpoint_path(&at)),
@@ -125,20 +125,14 @@ async fn ask(
 }
 
 /// The choices that differ for these numbers of events. The one that loses least is first, and selected.
-fn choices(
-    service: &Service,
-    texts: &Texts,
-    endpoint: &Endpoint,
-    restorable: u64,
-    speed: Option<Speed>,
-) -> Vec<Choice> {
+fn choices(service: &Service, texts: &Texts, endpoint: &Endpoint, restorable: u64, speed: Speed) -> Vec<Choice> {
     let waiting = endpoint.backlog_events;
     let texts = &texts.enable;
     let mut choices = Vec::new();
     let mut add = |value, label, hint| {
         choices.push(Choice { name: "backlog", value, label, hint, is_selected: choices.is_empty() });
     };
-    let with_time = |hint: String, events| match speed.and_then(|speed| speed.time_ms(events)) {
+    let with_time = |hint: String, events| match speed.time_ms(events) {
         Some(ms) if ms > LATE_AFTER_MS => {
             format!("{hint} {}", (texts.time)(&duration(about(ms)))).trim_start().to_owned()
         }
@@ -180,7 +174,7 @@ async fn enable(
     let back = origin(&at, Some(form.get("from")));
     if let Some(discard) = service.discard(&at.workspace, &before).await? {
         audit::describe_void();
-        return Ok(Flash::warning(Delay::of_discard(page.texts, discard).text).redirect(&page, &back));
+        return Ok(Flash::warning(DelayNote::of_discard(page.texts, discard).text).redirect(&page, &back));
     }
     let enabled = match service.enable_endpoint(&at.workspace, &at.endpoint, backlog).await {
         Err(problem) if problem.code() == Code::UnverifiedUrl => {

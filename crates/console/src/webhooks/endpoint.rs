@@ -12,13 +12,13 @@ use axum::routing::get;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::advice::next_step::Sending;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::report::state::StateName;
 
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::live::{self, Live};
 use super::siblings::Siblings;
-use super::state::State as WebhookState;
 use crate::layout::page::{Page, show};
 use crate::setup::client_certificate::expiry;
 use crate::setup::exclusions::Exclusions;
@@ -61,7 +61,7 @@ async fn endpoint(
     // A message follows *Enable*, even if the failures were days ago.
     let may_end_repair = live.has_recent_failures || page.context.flash.is_some();
     let mut siblings = Vec::new();
-    if may_end_repair && endpoint.sending() == Sending::Enabled {
+    if may_end_repair && endpoint.status() == EndpointStatus::Enabled {
         siblings = Siblings::find(&service, &page, &at).await;
     }
     Ok(show(&EndpointPage {
@@ -72,7 +72,7 @@ async fn endpoint(
         certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), service.now_ms()),
         exclusions: match live.state {
             // The headline says it.
-            WebhookState::Excluding => None,
+            StateName::Excluding => None,
             _ => Exclusions::find(&service, &page, &at.workspace, &endpoint).await?,
         },
         live,

@@ -5,9 +5,9 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::report::state::StateName;
 use recadero_core::store::records::Endpoint;
 
-use super::state::State;
 use crate::layout::page::Page;
 use crate::texts::{Text, Texts};
 use crate::widgets::webhook_name::WebhookName;
@@ -72,7 +72,7 @@ impl Tab {
 pub struct EndpointHead {
     texts: &'static Texts,
     name: WebhookName,
-    state: State,
+    state: StateName,
     label: Text,
     actions: Option<EndpointActions>,
     /// Path, label and the value of `aria-current` for the current page or the tab that it is under.
@@ -85,7 +85,7 @@ pub struct EndpointHead {
 impl HtmlSafe for EndpointHead {}
 
 impl EndpointHead {
-    pub fn new(page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint, state: State, current: Tab) -> Self {
+    pub fn new(page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint, state: StateName, current: Tab) -> Self {
         let texts = page.texts;
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
         let mut actions = EndpointActions::of(page, workspace, endpoint, "");
@@ -102,7 +102,7 @@ impl EndpointHead {
             texts,
             name: WebhookName::of(endpoint),
             state,
-            label: state.label(texts),
+            label: (texts.state.label)(state),
             tabs: Tab::BAR.map(tab),
             actions,
             is_update: false,

@@ -4,11 +4,12 @@
 
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::report::state::StateName;
 use recadero_core::store::records::Endpoint;
 
 use super::endpoint_head::{EndpointHead, Tab};
 use super::questions::endpoint_path;
-use super::state::State;
+use super::state::state_name;
 use crate::layout::page::{Breadcrumb, Page};
 use crate::widgets::webhook_name::WebhookName;
 
@@ -29,11 +30,11 @@ impl EndpointTab {
         endpoint: &Endpoint,
         tab: Tab,
     ) -> Result<Self, Problem> {
-        Ok(Self::new(page, at, endpoint, State::find(service, &at.workspace, endpoint).await?, tab))
+        Ok(Self::new(page, at, endpoint, state_name(service, &at.workspace, endpoint).await, tab))
     }
 
     /// `page` is that of the endpoint's workspace.
-    pub fn new(page: &Page, at: &EndpointPath, endpoint: &Endpoint, state: State, tab: Tab) -> Self {
+    pub fn new(page: &Page, at: &EndpointPath, endpoint: &Endpoint, state: StateName, tab: Tab) -> Self {
         let name = WebhookName::of(endpoint).text();
         let label = tab.label(page.texts);
         let (title, below) = match tab {

@@ -9,18 +9,20 @@ use axum::extract::State as Shared;
 use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_api::endpoints::Depth;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::report::state::StateName;
 use recadero_core::store::records::Endpoint;
 
 use super::endpoint_head::EndpointActions;
 use super::figures::Undelivered;
 use super::questions::FROM_LIST_QUERY;
 use super::quota::Quota;
-use super::state::{State, StateWithCause};
+use super::state::StateWithCause;
 use crate::events::found::{FoundEvents, SearchQuery};
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
@@ -177,13 +179,13 @@ async fn list(
 async fn row(service: &Service, page: &Page, workspace: &WorkspaceId, endpoint: Endpoint) -> Result<Row, Problem> {
     let texts = page.texts;
     let hours = service.hours(workspace, &endpoint.id).await?;
-    let state = State::find(service, workspace, &endpoint).await?;
+    let report = service.report(page.url_access(), workspace, &endpoint, Depth::List).await;
     Ok(Row {
         path: format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id),
         name: WebhookName::of(&endpoint),
         events: event_summary(texts, &service.event_types, &endpoint),
-        state: StateWithCause::new(service, texts, state, &endpoint),
-        is_urgent: state == State::DisabledAutomatically,
+        state: StateWithCause::new(service, texts, &endpoint, &report),
+        is_urgent: report.state.name() == StateName::DisabledAutomatically,
         undelivered: Undelivered::of(&endpoint, service.now_ms()),
         chart: chart::small(texts, &hours),
         actions: EndpointActions::of(page, workspace, &endpoint, FROM_LIST_QUERY),

@@ -12,22 +12,23 @@ use axum::Router;
 use axum::extract::State as Shared;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::endpoints::health::Health;
+use recadero_api::endpoints::Depth;
 use recadero_api::history::attempts::Filter;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
-use recadero_core::reporting::remedies::Remedy;
+use recadero_core::report::delay::Lag;
+use recadero_core::report::next_step::NextStep;
+use recadero_core::report::state::StateName;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 
-use super::delay::Delay;
-use super::distance::limiting_round_trip_ms;
+use super::delay::{self, DelayNote};
 use super::endpoint_head::{EndpointHead, Tab};
 use super::figures::{Figures, Undelivered};
 use super::quota::Quota;
-use super::state::{State, may_have_expired};
+use super::state::may_have_expired;
 use super::story::Story;
 use crate::events::contacts;
 use crate::events::event::batch::may_hide_failures;
@@ -38,7 +39,6 @@ use crate::layout::page::{Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::chart::{self, Chart};
 use crate::widgets::sort::{Column as _, Heading};
-use crate::widgets::timestamp::duration_ms;
 
 /// The number of events on the page: those with the latest attempts.
 const EVENTS: usize = 5;
@@ -51,13 +51,13 @@ const ATTEMPTS: usize = 50;
 pub struct Live {
     texts: &'static Texts,
     path: String,
-    pub state: State,
+    pub state: StateName,
     /// Whether an attempt has failed in the last 24 hours.
     pub has_recent_failures: bool,
     story: Story,
     replay: ReplayProgress,
     figures: Figures,
-    delay: Option<Delay>,
+    delay: Option<DelayNote>,
     /// What would help if the receiver is far away.
     suggestion: Option<String>,
     /// Whether one of the latest batches counts as delivered, although some of its events may have failed.
@@ -93,7 +93,7 @@ async fn poll(
     let mut live = Live::find(&service, &page, &at.workspace, &endpoint).await?;
     if params.get("state") != Some(live.state.as_str()) {
         let head = EndpointHead::new(&page, &at.workspace, &endpoint, live.state, Tab::Overview);
-        live.change = Some((head.into_update(), (page.texts.state.changed)(live.state.label(page.texts))));
+        live.change = Some((head.into_update(), (page.texts.state.changed)((page.texts.state.label)(live.state))));
     }
     Ok(show(&live))
 }
@@ -107,56 +107,38 @@ impl Live {
     ) -> Result<Self, Problem> {
         let texts = page.texts;
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
-        let state = State::find(service, workspace, endpoint).await?;
+        let report = service.report(page.url_access(), workspace, endpoint, Depth::Full).await;
         let attempts =
             service.history(workspace).recent_attempts(&endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
-        let health = Health::of(endpoint, service);
-        let round_trip_ms = limiting_round_trip_ms(endpoint, &health, &attempts.rows, service.now_ms())
-            .filter(|_| state != State::Retrying);
         let may_hide_failures = attempts.rows.iter().any(|attempt| may_hide_failures(&attempt.row));
         let log = EventLog::new(attempts, &Filter::default());
         let events = log.page(service, texts, endpoint, &path, (&Seek::First, Column::DEFAULT), EVENTS);
         let mut events = events.map_or(Vec::new(), |page| page.rows);
         let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
         contacts::complete(service, page, (&at, endpoint), &mut events, contacts::Sources::Store).await?;
-        let mut story = Story::tell(service, page, workspace, endpoint, state).await?;
-        let undelivered = Undelivered { lost: story.lost_events(), ..Undelivered::of(endpoint, service.now_ms()) };
+        let story = Story::tell(service, page, workspace, endpoint, &report).await?;
+        let undelivered =
+            Undelivered { lost: report.missing.lost_events(), ..Undelivered::of(endpoint, service.now_ms()) };
         let figures = Figures::new(texts, path.clone(), undelivered);
-        let forecast = service.forecast(workspace, endpoint).await?;
-        let lag = service.lag(workspace, endpoint, forecast).await;
-        let mut delay = if let Some(discard) = service.discard(workspace, endpoint).await? {
-            Some(Delay::of_discard(texts, discard))
-        } else if let Some(forecast) = forecast {
-            Some(Delay::measured(texts, &health, forecast))
-        } else {
-            Delay::of(texts, &health).or_else(|| Delay::estimated(texts, lag.as_ref()?))
+        let delay = match service.discard(workspace, endpoint).await? {
+            Some(discard) => Some(DelayNote::of_discard(texts, discard)),
+            None => DelayNote::of(texts, &report),
         };
-        if let (Some(delay), Some(lag)) = (&mut delay, &lag) {
-            delay.advise(texts, lag);
-        }
-        let remedy = lag.as_ref().and_then(|lag| lag.remedies.first());
-        let suggestion = match (round_trip_ms, remedy) {
-            (Some(ms), Some(Remedy::Lanes)) => Some((texts.speed_up.lanes_suggestion)(&duration_ms(ms))),
-            (Some(ms), Some(Remedy::Batches)) => Some((texts.batches.suggestion)(&duration_ms(ms))),
-            _ => None,
-        };
-        let is_late = lag.as_ref().is_some_and(|lag| lag.is_behind) || delay.as_ref().is_some_and(|it| it.is_warning);
-        if delay.as_ref().is_some_and(|delay| delay.is_warning) {
-            story.tell_behind();
-        }
-        let has_button = story.offers_speed_up();
+        let suggestion = delay::suggestion(texts, &report);
+        let has_button = report.next_step == Some(NextStep::SpeedUp);
+        let could_speed_up = !report.remedies.is_empty() && (report.lag() >= Lag::Behind || suggestion.is_some());
         let hours = service.hours(workspace, &endpoint.id).await?;
         let has_attempts = hours.iter().any(|hour| hour.delivered + hour.failed > 0);
         Ok(Self {
             texts,
-            state,
+            state: report.state.name(),
             has_recent_failures: hours.iter().any(|hour| hour.failed > 0),
             story,
             replay: ReplayProgress::find(service, page, &at).await?.in_live_part(),
             figures: figures.with_attempts(&hours),
             charts: has_attempts.then(|| [chart::attempts_per_hour(texts, &hours), chart::durations(texts, &hours)]),
             delay,
-            offers_speed_up: !has_button && page.may_write() && remedy.is_some() && (is_late || suggestion.is_some()),
+            offers_speed_up: !has_button && page.may_write() && could_speed_up,
             suggestion,
             may_hide_failures,
             retries: retries(service, texts, workspace, endpoint).await?,

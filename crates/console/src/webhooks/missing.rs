@@ -1,12 +1,10 @@
-//! The dropped and lost events on a webhook's first page, and the one button that resends them.
+//! The dropped, lost and swallowed events on a webhook's first page, and the one button that resends them.
 
 use recadero_api::request::path::EndpointPath;
-use recadero_api::{Problem, Service};
-use recadero_core::advice::next_step::NextStep;
-use recadero_core::failures::Advice;
+use recadero_core::report::Report;
+use recadero_core::report::missing::Lost;
+use recadero_core::report::next_step::NextStep;
 use recadero_core::store::records::Endpoint;
-use recadero_core::store::replays::{Replay, ReplayState};
-use recadero_history::Lost;
 
 use super::questions::endpoint_path;
 use crate::events::send_again::{Selection, SendAgain, may_resend};
@@ -17,6 +15,8 @@ use crate::widgets::timestamp::Timestamp;
 #[derive(Default)]
 pub struct Missing {
     pub lost: Option<LostNote>,
+    /// Says which events a bot filter has swallowed.
+    pub swallowed: Option<String>,
     /// An endpoint has one replay at a time, so there is no button while one runs.
     pub button: Option<SendAgain>,
 }
@@ -25,35 +25,21 @@ pub struct Missing {
 pub struct LostNote {
     pub count: String,
     pub advice: Text,
-    /// How many of them the receiver may still lack.
-    pub events: u64,
     pub copies: Option<String>,
     pub is_archive_incomplete: bool,
     pub last: Timestamp,
 }
 
 impl Missing {
-    pub async fn find(
-        service: &Service,
-        page: &Page,
-        at: &EndpointPath,
-        endpoint: &Endpoint,
-        advice: &Advice,
-    ) -> Result<Self, Problem> {
-        let lost = service.lost(&at.workspace, endpoint).await?;
+    pub fn of(page: &Page, at: &EndpointPath, endpoint: &Endpoint, report: &Report) -> Self {
+        let (texts, lacking) = (&page.texts.overview, &report.missing);
         let mut missing = Self::default();
-        if lost.is_none() && endpoint.dropped.missed() == 0 {
-            return Ok(missing);
-        }
-        let replay = service.find_replay(&at.workspace, &at.endpoint).await?;
-        let is_resent = |lost: &Lost| replay.as_ref().is_some_and(|replay| lost.is_resent_by(replay));
-        let needs_repair = endpoint.disabled.is_some() || advice.next_step().is_some_and(NextStep::is_repair);
+        let needs_repair = endpoint.disabled.is_some() || report.next_step.is_some_and(NextStep::is_repair);
         let mut lost_since_ms = None;
-        if let Some(lost) = lost {
-            let texts = &page.texts.overview;
+        if let Some(lost) = lacking.lost {
             let way_back = if !lost.is_archived {
                 texts.lost_for_good
-            } else if is_resent(&lost) {
+            } else if lacking.is_lost_resent {
                 texts.lost_resent
             } else if needs_repair || endpoint.paused {
                 texts.lost_until_repair
@@ -61,17 +47,30 @@ impl Missing {
                 lost_since_ms = Some(lost.since_ms);
                 texts.lost_archived
             };
-            missing.lost = Some(LostNote::new(page, &lost, way_back, replay.as_ref()));
+            missing.lost = Some(LostNote::new(page, &lost, way_back));
         }
-        let is_running = replay.is_some_and(|replay| replay.state == ReplayState::Running);
-        if !is_running && may_resend(page, endpoint) {
+        let time = |at_ms| Timestamp(at_ms).text();
+        missing.swallowed =
+            lacking.swallowed_ms.as_ref().map(|ms| (texts.swallowed_events)(&time(ms.start), &time(ms.end)));
+        if !lacking.is_resending && may_resend(page, endpoint) {
             let path = format!("{}{}", page.base(), endpoint_path(at));
-            let offer = offer(page, endpoint, lost_since_ms);
+            let offer = offer(page, endpoint, lost_since_ms).or_else(|| offer_swallowed(page, report));
             let button = offer.map(|(selection, label)| SendAgain::named(page, &path, &path, selection, label));
-            missing.button = button.map(|button| button.following(advice));
+            missing.button = button.map(|button| button.following(report));
         }
-        Ok(missing)
+        missing
     }
+}
+
+fn offer_swallowed(page: &Page, report: &Report) -> Option<(Selection, String)> {
+    let period_ms = report.missing.swallowed_ms.as_ref()?;
+    let selection = Selection {
+        dropped: Some(false),
+        since_ms: Some(period_ms.start),
+        until_ms: Some(period_ms.end),
+        ..Selection::default()
+    };
+    Some((selection, page.texts.overview.resend_swallowed.to_owned()))
 }
 
 /// What the button selects, and its label. Lost and dropped events go together, which keeps their order. Only the archive can
@@ -98,12 +97,11 @@ impl LostNote {
         format!("{label}: {}.", page.context.locale.events(lost.loss.events))
     }
 
-    fn new(page: &Page, lost: &Lost, advice: Text, replay: Option<&Replay>) -> Self {
+    fn new(page: &Page, lost: &Lost, advice: Text) -> Self {
         let texts = &page.texts.mail;
         Self {
             count: Self::count(page, lost),
             advice,
-            events: lost.events_left(replay),
             copies: lost.loss.includes_copies().then(|| (texts.lost_copies)(lost.loss.copies)),
             is_archive_incomplete: lost.is_archive_incomplete,
             last: Timestamp(lost.loss.last_ms),

@@ -6,9 +6,10 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::Service;
 use recadero_api::request::path::EndpointPath;
-use recadero_core::advice::next_step::NextStep;
-use recadero_core::failures::Advice;
 use recadero_core::names;
+use recadero_core::report::Report;
+use recadero_core::report::next_step::NextStep;
+use recadero_core::report::receiver::Latest;
 use recadero_core::store::records::Endpoint;
 
 use super::diagnosis::Diagnosis;
@@ -90,25 +91,24 @@ impl QuickTest {
         page: &Page,
         at: &EndpointPath,
         endpoint: &Endpoint,
-        advice: &Advice,
+        report: &Report,
         place: Place,
     ) -> Option<Self> {
-        if !page.may_write() || !advice.is_under_repair() || endpoint.config.unverified {
+        if !page.may_write() || !report.is_under_repair() || endpoint.config.unverified {
             return None;
         }
         let texts = page.texts;
         let path = format!("{}{}", page.base(), endpoint_path(at));
-        let last = match &advice.latest {
-            Some((test, _)) if test.is_test() && !advice.state.has_changed => Some((
+        let last = report.receiver.test().map(|Latest { attempt: test, .. }| {
+            (
                 summary(page, service, endpoint, &test.row),
                 AttemptSummary::new(service, texts, endpoint, &path, test.clone()),
-            )),
-            _ => None,
-        };
-        let step = advice.next_step();
+            )
+        });
+        let step = report.next_step;
         let diagnosis = match place {
             Place::Enable if step.is_some_and(NextStep::is_repair) => {
-                Diagnosis::of(service, page, &path, endpoint, advice)
+                Diagnosis::of(service, page, &path, endpoint, report)
             }
             Place::Enable | Place::Overview => None,
         };

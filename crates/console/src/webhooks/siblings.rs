@@ -5,10 +5,12 @@
 
 use recadero_api::Service;
 use recadero_api::request::path::EndpointPath;
-use recadero_core::advice::next_step::Sending;
 use recadero_core::settings::policy::QuotaScope;
 use recadero_core::store::records::Endpoint;
 
+use recadero_core::report::state::StateName;
+
+use super::state::state_name;
 use crate::layout::page::Page;
 use crate::widgets::webhook_name::WebhookName;
 
@@ -29,7 +31,12 @@ impl Siblings {
         let mut others = service.endpoints(page.url_access(), &at.workspace).await.unwrap_or_default();
         others.retain(|other| other.id != at.endpoint);
         let mut notes = Vec::new();
-        let disabled: Vec<_> = others.iter().filter(|other| other.sending() == Sending::DisabledByFailures).collect();
+        let mut disabled = Vec::new();
+        for other in others.iter().filter(|other| other.disabled.is_some()) {
+            if state_name(service, &at.workspace, other).await == StateName::DisabledAutomatically {
+                disabled.push(other);
+            }
+        }
         if !disabled.is_empty() {
             notes.push(Self::new(page, at, (texts.others_disabled)(disabled.len()), &disabled));
         }

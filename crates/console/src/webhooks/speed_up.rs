@@ -8,13 +8,14 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
-use recadero_api::endpoints::lag::{Lag, about};
+use recadero_api::endpoints::Depth;
 use recadero_api::endpoints::update::Patch;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Caller, Problem, Service};
-use recadero_core::process::clock::millis;
-use recadero_core::reporting::remedies::{Obstacle, Remedy};
+use recadero_core::process::clock::{about, millis};
+use recadero_core::report::Report;
+use recadero_core::report::remedies::{Obstacle, Remedy};
 
 use super::questions::endpoint_path;
 use crate::access::form::FormData;
@@ -65,12 +66,11 @@ pub fn routes() -> Router<Arc<Service>> {
 
 async fn offer(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
-    let forecast = service.forecast(&at.workspace, &endpoint).await?;
-    let lag = service.lag(&at.workspace, &endpoint, forecast).await;
+    let report = service.report(page.url_access(), &at.workspace, &endpoint, Depth::Full).await;
     // The link in an e-mail may be old. The overview says what the state is.
-    let Some(lag) = lag.filter(|lag| !lag.remedies.is_empty()) else {
+    if report.remedies.is_empty() {
         return Ok(page.context.redirect(&endpoint_path(&at)));
-    };
+    }
     let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = page.texts;
     let webhook = Breadcrumb { name: WebhookName::of(&endpoint).text(), path: Some(endpoint_path(&at)) };
@@ -78,33 +78,33 @@ async fn offer(page: Page, at: EndpointPath, State(service): State<Arc<Service>>
         breadcrumbs: page.breadcrumbs(vec![webhook, Breadcrumb::current(texts.speed_up.title)]),
         texts,
         path: format!("{}{}", page.base(), endpoint_path(&at)),
-        situation: situation(texts, endpoint.backlog_events, &lag),
-        lane_choices: lane_choices(texts, &lag, millis(endpoint.config.timeout_under(&service.policy))),
-        offers: lag.remedies.iter().map(|remedy| Offer::of(texts, *remedy)).collect(),
+        situation: situation(texts, endpoint.backlog_events, &report),
+        lane_choices: lane_choices(texts, &report, millis(endpoint.config.timeout_under(&service.policy))),
+        offers: report.remedies.iter().map(|remedy| Offer::of(texts, *remedy)).collect(),
         has_one_lane: endpoint.config.lanes == 1,
         page,
     }))
 }
 
-fn situation(texts: &Texts, waiting: u64, lag: &Lag) -> String {
+fn situation(texts: &Texts, waiting: u64, report: &Report) -> String {
     let mut sentences = vec![(texts.speed_up.waiting)(waiting)];
-    if let Some(delay_ms) = lag.delay_ms {
+    if let Some(delay_ms) = report.delay.and_then(|delay| delay.wait_ms) {
         sentences.push((texts.delay.late)(&duration(about(delay_ms))));
     }
-    if lag.speed.chat_interval_us.is_some() {
+    if report.speed.chat_interval_us.is_some() {
         sentences.push(texts.speed_up.chat_limit.to_owned());
-    } else if lag.speed.obstacle == Some(Obstacle::Refusals) {
+    } else if report.speed.obstacle == Some(Obstacle::Refusals) {
         sentences.push(texts.speed_up.refusals.to_owned());
     }
     sentences.join(" ")
 }
 
 /// Only a number that is safe for any receiver is preselected.
-fn lane_choices(texts: &Texts, lag: &Lag, timeout_ms: u64) -> Vec<LaneChoice> {
-    let present_ms = lag.delay_ms.unwrap_or_default();
-    let time_ms = |lanes| lag.speed.time_ms_with(lanes, present_ms);
-    let choices = lag.speed.lane_choices();
-    let safe: Vec<_> = choices.iter().filter(|lanes| lag.speed.is_safe_with(**lanes, timeout_ms)).collect();
+fn lane_choices(texts: &Texts, report: &Report, timeout_ms: u64) -> Vec<LaneChoice> {
+    let present_ms = report.delay.and_then(|delay| delay.wait_ms).unwrap_or_default();
+    let time_ms = |lanes| report.speed.time_ms_with(lanes, present_ms);
+    let choices = report.speed.lane_choices();
+    let safe: Vec<_> = choices.iter().filter(|lanes| report.speed.is_safe_with(**lanes, timeout_ms)).collect();
     let selected = safe.iter().find(|lanes| time_ms(***lanes) <= GOOD_ENOUGH_MS).or(safe.last()).copied();
     let choice = |lanes: &u16| {
         let mut hint = (texts.speed_up.saving)(&duration(about(time_ms(*lanes))), &duration(about(present_ms)));

@@ -13,15 +13,17 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::endpoints::Depth;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::setup::sample::{EditedSample, sample_event, test_id};
 use recadero_api::{Problem, Service, audit};
 use recadero_core::advice::cause::Cause;
-use recadero_core::advice::next_step::NextStep;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::events::chat_message::{ChatEvent, ChatMessage, Occasion};
 use recadero_core::ids::{EventId, EventType};
+use recadero_core::report::Report;
+use recadero_core::report::next_step::NextStep;
 use recadero_core::security::sha256;
 use recadero_core::settings::subscription::is_subscribed;
 use recadero_core::store::queued_event::QueuedEvent;
@@ -223,10 +225,22 @@ async fn redirect_to_result(
     let Some(place) = Place::parse(from) else {
         return page.context.redirect(&format!("{}/test?attempt={}&body=sample", endpoint_path(at), attempt.number));
     };
-    if service.advice_after(page.url_access(), &at.workspace, endpoint, Some(attempt)).await.is_under_repair() {
+    if report_after(service, page, at, endpoint, attempt).await.is_under_repair() {
         return page.context.redirect(&place.result_path(at));
     }
     summary(page, service, endpoint, &attempt.row).redirect(page, &endpoint_path(at))
+}
+
+/// The report of an endpoint that was read before a test.
+async fn report_after(
+    service: &Service,
+    page: &Page,
+    at: &EndpointPath,
+    endpoint: &Endpoint,
+    test: &Attempt,
+) -> Report {
+    let tested = Endpoint { last_test: Some(test.clone()), ..endpoint.clone() };
+    service.report(page.url_access(), &at.workspace, &tested, Depth::List).await
 }
 
 /// The row of the log with this number, if it is a test.
@@ -255,22 +269,22 @@ impl TestResult {
         attempt: Attempt,
         event: Option<&QueuedEvent>,
     ) -> Self {
-        let advice = service.advice_after(page.url_access(), &at.workspace, endpoint, Some(&attempt)).await;
+        let report = report_after(service, page, at, endpoint, &attempt).await;
         let path = format!("{}{}", page.base(), endpoint_path(at));
         let mut explanation = None;
-        if advice.cause().is_some_and(Cause::needs_repair) {
+        if report.receiver.cause().is_some_and(Cause::needs_repair) {
             explanation =
                 Explanation::of_row(page.context.locale, &attempt.row, Some(&endpoint.config), &service.policy);
         }
         let mut attempt = AttemptDetails::new(service, page, &path, endpoint, event, attempt, true);
         // A test that counts as delivered can need one too.
         attempt.explanation = attempt.explanation.or(explanation);
-        let continues_repair = match advice.next_step() {
+        let continues_repair = match report.next_step {
             Some(NextStep::Enable | NextStep::Resend) => true,
             Some(NextStep::Test) => endpoint.disabled.is_some(),
             _ => false,
         };
-        let correction = Correction::new(page, &path, endpoint, &advice);
+        let correction = Correction::new(page, &path, endpoint, &report);
         Self { attempt, has_body: event.is_some(), correction, continues_repair }
     }
 }

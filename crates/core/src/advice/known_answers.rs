@@ -2,7 +2,7 @@
 //!
 //! The first row of `TABLE` that matches decides, so a new row goes above the general ones for its status. It needs a
 //! [`Cause`], that cause's sentences in both languages in `crates/texts`, and a line in the tests of `cause`. Its next step
-//! is a test, unless `next_step` names another.
+//! is a test, unless `report::next_step` names another.
 //!
 //! **Some causes change delivery,** and so does a new row that has one of them or hides one:
 //!
@@ -174,7 +174,12 @@ pub fn look_up(exchange: &Exchange<'_>) -> Cause {
 
 /// Whether the table reads a header of responses. The log has room for only some, and records these first.
 pub fn reads_header(name: &str) -> bool {
-    name == LOCATION || CHALLENGE_HEADERS.contains(&name)
+    name == LOCATION || is_challenge_header(name)
+}
+
+/// Whether only bot filters send this header, in lower case.
+pub fn is_challenge_header(name: &str) -> bool {
+    CHALLENGE_HEADERS.contains(&name)
 }
 
 /// Whether a URL belongs to a chat service for which there is no format.

@@ -22,7 +22,7 @@
 //! Rejected: counting one failure per second. A crash of the receiver would cost more or less, depending on its
 //! timeouts.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use crate::ids::EndpointId;
 
@@ -79,6 +79,15 @@ impl ErrorWindow {
     /// The number of failures in the window.
     pub fn count(&self) -> u32 {
         u32::try_from(self.failures.len()).unwrap_or(u32::MAX)
+    }
+
+    /// The number of failures of each endpoint that has any, in the order of ids.
+    pub fn shares(&self) -> Vec<(EndpointId, u32)> {
+        let mut shares = BTreeMap::new();
+        for failure in &self.failures {
+            *shares.entry(failure.endpoint.clone()).or_default() += 1;
+        }
+        shares.into_iter().collect()
     }
 
     /// The number of an endpoint's failures in the window.

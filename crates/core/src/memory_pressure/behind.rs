@@ -3,6 +3,8 @@
 //! The rule asks how long the backlog would take if Recadero never made the endpoint wait. Time without a deliverer or a
 //! permit, postponed attempts and a gentle start are therefore not held against it.
 //!
+//! That is a lower bound, because it decides who loses events. People are shown the estimate of the [report](crate::report).
+//!
 //! An endpoint is behind in any of these cases:
 //!
 //! - Its rate, or the pace that its receiver's 429s have set, does not let it finish its backlog within a minute.

@@ -151,6 +151,11 @@ pub fn rfc3339(unix_ms: u64) -> String {
     at.format(FORMAT).expect("a UTC time has all components of the format")
 }
 
+/// An estimate in milliseconds, rounded for people.
+pub fn about(ms: u64) -> Duration {
+    rounded_up(ms.div_ceil(1_000).max(1))
+}
+
 /// A time of so many seconds, in whole minutes from two minutes on, and in whole hours from two hours on.
 pub fn rounded_up(seconds: u64) -> Duration {
     let unit = match seconds {

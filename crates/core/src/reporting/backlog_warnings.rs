@@ -4,12 +4,6 @@
 
 use crate::settings::policy::Limits;
 
-/// How the id of the warning at half of the limits begins. Its reason is `behind`.
-pub const FILLING_WARNING_PREFIX: &str = "filling-";
-
-/// How the id of the warning about a disabled endpoint's first drop by a limit begins. Its reason is `dropped`.
-pub const FULL_WARNING_PREFIX: &str = "full-";
-
 /// That warning waits this long, so that it also tells of the losses in the same burst of events.
 pub const FULL_WARNING_DELAY_MS: u64 = 2_000;
 

@@ -5,14 +5,11 @@
 
 use crate::process::clock::HOUR_MS;
 
-/// How the id of a warning about an outage's first loss begins. Its reason is `dropped`.
-pub const LOSS_WARNING_PREFIX: &str = "lost-";
-
 /// The time without a loss that ends an outage, even if the endpoint was never disabled.
 pub const LOSS_PAUSE_MS: u64 = 24 * HOUR_MS;
 
 /// How long people are shown a count after its last loss.
-const SHOWN_FOR_MS: u64 = 7 * 24 * HOUR_MS;
+pub const SHOWN_FOR_MS: u64 = 7 * 24 * HOUR_MS;
 
 /// What an endpoint has lost in the last outage in which it lost anything. Times are Unix milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -96,9 +96,36 @@ names! {
     }
 }
 
-/// How the id of a warning about evicted events begins. Its reason is [`WarningReason::Dropped`], which every release and
-/// every program that watches for lost events knows.
-pub const EVICTION_WARNING_PREFIX: &str = "evicted-";
+names! {
+    /// What has caused a warning. Several causes share a [reason](WarningReason). The [module](super) says when each is sent.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+    pub enum WarningCause {
+        Quota = "quota",
+        Certificate = "certificate",
+        Drops = "drops",
+        Full = "full",
+        Lost = "lost",
+        Evicted = "evicted",
+        Swallowed = "swallowed",
+        Expiring = "expiring",
+        Delayed = "delayed",
+        Filling = "filling",
+        Behind = "behind",
+    }
+    with all, parse;
+}
+
+impl WarningCause {
+    pub fn reason(self) -> WarningReason {
+        match self {
+            Self::Quota => WarningReason::Quota,
+            Self::Certificate => WarningReason::Certificate,
+            Self::Drops | Self::Full | Self::Lost | Self::Evicted | Self::Swallowed => WarningReason::Dropped,
+            Self::Expiring => WarningReason::Expiring,
+            Self::Delayed | Self::Filling | Self::Behind => WarningReason::Behind,
+        }
+    }
+}
 
 names! {
     /// What a notice is about. The names of the [outcomes](Self::OUTCOMES) are routing keys on `recadero.outcomes`.
@@ -176,6 +203,8 @@ pub struct Notice {
     pub event: Option<EventId>,
     /// The [`DisableReason`], [`EnableReason`], [`WarningReason`], [`DropReason`] or audited action by name.
     pub reason: String,
+    /// Set for a warning.
+    pub cause: Option<WarningCause>,
     /// The number of events; for a warning about the quota, the number of failures. A warning that an endpoint drops
     /// events has none.
     pub count: Option<u64>,
@@ -194,14 +223,10 @@ impl Notice {
             endpoint: entry.endpoint.clone().unwrap_or_else(|| EndpointId::trusted("")),
             event: entry.event.clone(),
             reason: entry.action.as_str().to_owned(),
+            cause: None,
             count: None,
             audit: Some(Box::new(entry)),
         }
-    }
-
-    /// Whether this is the warning that events were evicted.
-    pub fn is_about_eviction(&self) -> bool {
-        self.kind == NoticeKind::Warning && self.id.starts_with(EVICTION_WARNING_PREFIX)
     }
 
     /// Whether this notice also goes to the owner of the endpoint: it is about something that the owner should know and has

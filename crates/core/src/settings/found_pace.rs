@@ -1,8 +1,8 @@
 //! Finds the pace of a receiver that answers 429.
 //!
 //! Such a receiver works, but each 429 is a failure and pauses the endpoint. Sending at full speed after each pause would
-//! use up the error quota. So the second 429 within a minute begins a *found pace*. It has the curve and the state of a
-//! [gentle start](super::pace), with these differences:
+//! use up the error quota. So the second 429 within a minute begins a *found pace*. It is a [`Ramp`] like a
+//! gentle start, with these differences:
 //!
 //! - Only a 429 halves it. One that follows a minute of sending at a steady pace does not: a receiver that answers 429
 //!   now and then, whatever it gets, would be slowed down to one request per second.
@@ -14,7 +14,7 @@
 //!
 //! Rejected: beginning at the first 429. It halves the speed of a receiver with one 429 in 100 seconds.
 
-use super::pace::{GentleStart, Pace};
+use super::pace::{Pace, Ramp, RampReason};
 
 /// 429s that are further apart than this cannot exceed the default error quota.
 pub const THROTTLING_WINDOW_MS: u64 = 60_000;
@@ -30,49 +30,45 @@ pub const IDLE_MS_MAX: u64 = 600_000;
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Throttling {
     /// When the last one was recorded, in Unix milliseconds, or 0.
-    at_ms: u64,
+    pub at_ms: u64,
     /// For how long it paused the endpoint.
-    pause_ms: u64,
+    pub pause_ms: u64,
     /// How often the found pace was halved.
-    halvings: u32,
+    pub halvings: u32,
 }
 
 impl Throttling {
     /// Applies a 429 to the pace, and returns what to remember.
     #[must_use]
     pub fn record_429(self, pace: &mut Pace, pause_ms: u64, now_ms: u64) -> Self {
-        let mut next = Self { at_ms: now_ms, pause_ms, halvings: self.halvings };
-        if let Some(found) = pace.found() {
-            let is_isolated = now_ms < found.steady_until_ms && !self.is_recent(now_ms);
-            if is_isolated {
-                return next;
+        let mut halvings = self.halvings;
+        match pace.ramp {
+            Some(Ramp { reason: RampReason::Throttled, steady_until_ms, .. }) => {
+                let is_isolated = now_ms < steady_until_ms && !self.is_recent(now_ms);
+                if !is_isolated {
+                    halvings = pace.lower_found(halvings, now_ms);
+                }
             }
-            pace.start = Some(GentleStart { failures: self.halvings, ..found });
-        } else if self.begins_pacing(now_ms) {
-            if pace.start.is_none() {
-                pace.start = Some(GentleStart { pace: 1, delivered: 0, steady_until_ms: now_ms, failures: 0 });
+            _ if !self.begins_pacing(now_ms) => pace.record_failure(now_ms),
+            Some(Ramp { reason: RampReason::Enabled { halvings: of_start }, .. }) => {
+                halvings = pace.lower_found(of_start, now_ms);
+            }
+            None => {
+                pace.ramp =
+                    Some(Ramp { pace: 1, delivered: 0, steady_until_ms: now_ms, reason: RampReason::Throttled });
                 pace.taken_until_us = pace.taken_until_us.max(now_ms * 1_000);
-                return Self { halvings: 0, ..next };
+                halvings = 0;
             }
-        } else {
-            pace.record_failure(now_ms);
-            return next;
         }
-        pace.record_failure(now_ms);
-        if let Some(start) = &mut pace.start {
-            // This is the state that `Pace::found` recognises.
-            next.halvings = std::mem::take(&mut start.failures);
-            start.steady_until_ms = start.steady_until_ms.max(now_ms);
-        }
-        next
+        Self { at_ms: now_ms, pause_ms, halvings }
     }
 
     /// Applies a delivery to the pace. Soon after a 429, a found pace stays at its last step.
     pub fn record_delivery(self, pace: &mut Pace, now_ms: u64) {
         let found = pace.found();
         pace.record_delivery(now_ms);
-        if pace.start.is_none() && self.is_recent(now_ms) {
-            pace.start = found;
+        if pace.ramp.is_none() && self.is_recent(now_ms) {
+            pace.ramp = found;
         }
     }
 
@@ -81,7 +77,7 @@ impl Throttling {
     }
 
     /// Whether the endpoint has been sending for no more than a minute since the last 429.
-    fn is_recent(self, now_ms: u64) -> bool {
+    pub fn is_recent(self, now_ms: u64) -> bool {
         self.is_within(self.pause_ms + THROTTLING_WINDOW_MS, now_ms)
     }
 
@@ -92,15 +88,24 @@ impl Throttling {
 }
 
 impl Pace {
-    /// The found pace, if there is one. It is kept in `start`, with a steady time but without failures, which a gentle
-    /// start never has.
-    pub fn found(&self) -> Option<GentleStart> {
-        self.start.filter(|start| start.steady_until_ms > 0 && start.failures == 0)
+    /// The found pace, if there is one.
+    pub fn found(&self) -> Option<Ramp> {
+        self.ramp.filter(|ramp| ramp.reason == RampReason::Throttled)
     }
 
     /// The gentle start after the endpoint was enabled, if there is one.
-    pub fn gentle_start(&self) -> Option<GentleStart> {
-        if self.found().is_some() { None } else { self.start }
+    pub fn gentle_start(&self) -> Option<Ramp> {
+        self.ramp.filter(|ramp| ramp.reason != RampReason::Throttled)
+    }
+
+    /// Halves the ramp, which is a found pace from then on. Returns the new number of halvings.
+    fn lower_found(&mut self, halvings: u32, now_ms: u64) -> u32 {
+        let halvings = self.slow_down(halvings, now_ms);
+        if let Some(ramp) = &mut self.ramp {
+            ramp.reason = RampReason::Throttled;
+            ramp.steady_until_ms = ramp.steady_until_ms.max(now_ms);
+        }
+        halvings
     }
 
     /// The time between two requests that the rate and the receiver demand, in microseconds, or 0.
@@ -110,7 +115,7 @@ impl Pace {
 
     /// Ends a found pace. A gentle start continues.
     pub fn forget_found(&mut self) {
-        self.start = self.gentle_start();
+        self.ramp = self.gentle_start();
     }
 
     /// Whether no token was taken for so long that a found pace ends.

@@ -62,24 +62,32 @@ pub struct Pace {
     pub burst: u32,
     /// Until when tokens have been taken, in Unix microseconds.
     pub taken_until_us: u64,
-    /// Set during a gentle start, and while the pace of a receiver that answers 429 is limited in the same way.
-    pub start: Option<GentleStart>,
+    /// Set during a gentle start, and while there is a found pace.
+    pub ramp: Option<Ramp>,
 }
 
-/// The state of a gentle start.
+/// A pace that doubles while events are delivered, and that failures halve.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct GentleStart {
+pub struct Ramp {
     /// How many attempts may begin in a second, and how many may be in flight.
     pub pace: u32,
     /// The events that were delivered at this pace.
     pub delivered: u32,
     /// The pace does not increase before this time, in Unix milliseconds.
     pub steady_until_ms: u64,
-    /// The number of failures that have halved the pace. It is 0 if 429s have set the pace.
-    pub failures: u32,
+    pub reason: RampReason,
 }
 
-impl GentleStart {
+/// Why an endpoint has a ramp.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RampReason {
+    /// It was enabled, so this is a gentle start. Failures have halved its pace so many times.
+    Enabled { halvings: u32 },
+    /// Its receiver answers 429, so this is a [found pace](super::found_pace).
+    Throttled,
+}
+
+impl Ramp {
     /// Whether it sends less than these lanes would, if each request takes this long.
     pub fn holds_back(self, lanes: u16, request_ms: u64) -> bool {
         let busy_lanes = u64::from(self.pace) * request_ms.min(1_000) / 1_000;
@@ -90,7 +98,7 @@ impl GentleStart {
 impl Pace {
     /// Whether anything limits the pace.
     pub fn is_limited(&self) -> bool {
-        self.interval_us > 0 || self.start.is_some()
+        self.interval_us > 0 || self.ramp.is_some()
     }
 
     /// Sets the configured rate. Tokens that were taken at the previous rate no longer count.
@@ -102,32 +110,33 @@ impl Pace {
 
     /// Begins a gentle start.
     pub fn start_gently(&mut self) {
-        self.start = Some(GentleStart { pace: 1, delivered: 0, steady_until_ms: 0, failures: 0 });
+        self.ramp =
+            Some(Ramp { pace: 1, delivered: 0, steady_until_ms: 0, reason: RampReason::Enabled { halvings: 0 } });
         self.taken_until_us = 0;
     }
 
     /// Whether another event has to wait for its token, or because of a gentle start.
     pub fn delays_events(&self, now_ms: u64) -> bool {
         let burst_us = u64::from(self.burst.max(1) - 1) * self.interval_us;
-        self.start.is_some() || self.interval_us > 0 && self.taken_until_us.saturating_sub(burst_us) > now_ms * 1_000
+        self.ramp.is_some() || self.interval_us > 0 && self.taken_until_us.saturating_sub(burst_us) > now_ms * 1_000
     }
 
     /// How many attempts may be in flight. `None` if there is no limit.
     pub fn in_flight_max(&self) -> Option<u32> {
-        self.start.map(|start| start.pace)
+        self.ramp.map(|ramp| ramp.pace)
     }
 
     /// The time between two tokens, in microseconds; 0 without a limit.
     pub fn token_interval_us(&self) -> u64 {
-        let of_start = self.start.map_or(0, |start| 1_000_000 / u64::from(start.pace));
-        self.interval_us.max(of_start)
+        let of_ramp = self.ramp.map_or(0, |ramp| 1_000_000 / u64::from(ramp.pace));
+        self.interval_us.max(of_ramp)
     }
 
     /// Takes the next token. Returns the time from which it is valid, in Unix milliseconds, which may be now.
     pub fn take_token(&mut self, now_ms: u64) -> u64 {
         let now_us = now_ms * 1_000;
         let interval_us = self.token_interval_us();
-        let burst = if self.start.is_some() { 1 } else { self.burst.max(1) };
+        let burst = if self.ramp.is_some() { 1 } else { self.burst.max(1) };
         let taken_until_us = self.taken_until_us.max(now_us);
         self.taken_until_us = taken_until_us + interval_us;
         let valid_us = taken_until_us.saturating_sub(u64::from(burst - 1) * interval_us);
@@ -142,32 +151,41 @@ impl Pace {
     /// Records a delivered event. After as many deliveries as the pace allows in a second, a gentle start doubles its
     /// pace, and ends if that reaches the configured rate or 1,000 per second.
     pub fn record_delivery(&mut self, now_ms: u64) {
-        let Some(start) = &mut self.start else { return };
-        if now_ms < start.steady_until_ms {
+        let Some(ramp) = &mut self.ramp else { return };
+        if now_ms < ramp.steady_until_ms {
             return;
         }
-        start.delivered += 1;
-        if start.delivered >= start.pace {
-            (start.pace, start.delivered) = (start.pace * 2, 0);
+        ramp.delivered += 1;
+        if ramp.delivered >= ramp.pace {
+            (ramp.pace, ramp.delivered) = (ramp.pace * 2, 0);
         }
-        if start.pace >= FULL_PACE || 1_000_000 / u64::from(start.pace) <= self.interval_us {
-            self.start = None;
+        if ramp.pace >= FULL_PACE || 1_000_000 / u64::from(ramp.pace) <= self.interval_us {
+            self.ramp = None;
         }
     }
 
-    /// Records a failure that counts. It interrupts a gentle start and halves its pace.
+    /// Records a failure that counts. It [slows](Self::slow_down) a gentle start, but not a found pace.
+    pub fn record_failure(&mut self, now_ms: u64) {
+        if let Some(RampReason::Enabled { halvings }) = self.ramp.map(|ramp| ramp.reason) {
+            let halvings = self.slow_down(halvings, now_ms);
+            self.ramp = self.ramp.map(|ramp| Ramp { reason: RampReason::Enabled { halvings }, ..ramp });
+        }
+    }
+
+    /// Interrupts the sending, and halves a ramp that has had so many halvings. Returns their new number.
     ///
     /// A failure at the lowest pace is no sign of overload, so it does not delay the next increase. Rejected: ending that
     /// delay after a run of deliveries. A receiver that collapses at speed would fail often enough to be disabled.
-    pub fn record_failure(&mut self, now_ms: u64) {
-        let Some(start) = &mut self.start else { return };
-        if start.pace > 1 {
-            start.pace /= 2;
-            start.delivered = 0;
-            start.steady_until_ms = now_ms + (STEADY_MS << start.failures.min(16)).min(STEADY_MS_MAX);
-            start.failures += 1;
+    pub(super) fn slow_down(&mut self, mut halvings: u32, now_ms: u64) -> u32 {
+        let Some(ramp) = &mut self.ramp else { return halvings };
+        if ramp.pace > 1 {
+            ramp.pace /= 2;
+            ramp.delivered = 0;
+            ramp.steady_until_ms = now_ms + (STEADY_MS << halvings.min(16)).min(STEADY_MS_MAX);
+            halvings += 1;
         }
         self.taken_until_us = self.taken_until_us.max((now_ms + PAUSE_MS) * 1_000);
+        halvings
     }
 }
 
@@ -245,10 +263,10 @@ mod tests {
         let mut pace = pace(Rate { events: 4, per_seconds: 1, burst: 1 });
         pace.start_gently();
         for delivered in 0..3 {
-            assert!(pace.start.is_some(), "{delivered}");
+            assert!(pace.ramp.is_some(), "{delivered}");
             pace.record_delivery(0);
         }
-        assert_eq!(pace.start, None);
+        assert_eq!(pace.ramp, None);
         assert!(pace.is_limited());
     }
 }

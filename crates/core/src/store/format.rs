@@ -21,3 +21,7 @@ pub const FORMAT_LARGE_PREFETCH: u64 = 9;
 /// The first format with the addresses that a workspace adds for its notices. A release of format 8 would send them nothing,
 /// keep them when it deletes the workspace, and leave them out when it changes the encryption key.
 pub const FORMAT_NOTICE_ADDRESSES: u64 = 9;
+
+/// The first format with the index of troubled endpoints, and with the cause in the record of a warning. A release of format 8
+/// would leave a deleted endpoint in the index, and would lose the count of such a warning.
+pub const FORMAT_REPORTS: u64 = 9;

@@ -14,6 +14,7 @@ use crate::memory_pressure::EvictionCandidate;
 use crate::memory_pressure::borrowing::Borrower;
 use crate::memory_pressure::history::HistoryKind;
 use crate::memory_pressure::report::{EndpointMemory, Footprint, MemoryReport, NodeMemory};
+use crate::reporting::delay_warnings::Finding;
 
 /// Enforces limits and retention, and reports the state of partitions.
 #[async_trait]
@@ -28,7 +29,7 @@ pub trait MaintenanceStore: Send + Sync {
     ///   older than the log's age limit, and has none of the recent attempts.
     /// - The owners of client certificates are warned before these expire
     ///   ([`warn_at_ms`](crate::credentials::client_certificate::ClientCertificate::warn_at_ms)).
-    /// - The owner of an endpoint whose events stay late is warned (`reporting::delay_warnings`).
+    /// - Late backlogs are reported, for [`record_delay`](Self::record_delay).
     /// - Held lanes that may send again become ready, because the plans that include webhooks may have changed.
     /// - Event ids beyond the dedupe window are forgotten.
     /// - Releases and purges that were interrupted are completed.
@@ -86,6 +87,10 @@ pub trait MaintenanceStore: Send + Sync {
     /// events, if it is behind. Returns whether it did.
     async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool>;
 
+    /// Records a [look](crate::reporting::delay_warnings) at an endpoint's backlog, which may warn its owner. It does nothing
+    /// unless the backlog is late, the endpoint may send, and the look is due.
+    async fn record_delay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, finding: Finding) -> Result<()>;
+
     /// Deletes the older half of one kind of an endpoint's history, down to the
     /// [floor](crate::memory_pressure::history).
     ///
@@ -137,6 +142,8 @@ pub struct MaintenanceStep {
     pub oldest_enabled_ms: u64,
     /// The number of endpoints with events that wait because of their rate, a gentle start or the 429s of their receiver.
     pub paced_endpoints: u64,
+    /// The endpoints whose late backlog is due for a look.
+    pub late: Vec<(WorkspaceId, EndpointId)>,
     /// The endpoints whose client certificate expires soon. Each certificate is reported once, with a notice to the owner.
     pub expiring_certificates: Vec<(WorkspaceId, EndpointId)>,
     /// The endpoints of this step whose events can be evicted. They store event bodies, and are behind or inactive:

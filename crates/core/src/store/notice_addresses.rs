@@ -85,6 +85,7 @@ impl NoticeAddress {
             endpoint: EndpointId::trusted(""),
             event: None,
             reason: String::new(),
+            cause: None,
             count: None,
             audit: None,
         }

@@ -17,7 +17,7 @@ use super::Result;
 use super::condition_counts::ConditionHour;
 use super::damage::Readable;
 use super::history::{History, LogReach, PastDrop};
-use super::overview::Overview;
+use super::overview::{Attention, Overview};
 use super::queued_event::QueuedEvent;
 #[cfg(doc)]
 use super::records::AttemptRow;
@@ -27,7 +27,6 @@ use super::scans::{Lookup, Matches, Scope};
 use super::search::{Found, Search};
 use super::seek::Seek;
 use crate::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
-use crate::reporting::loss::Loss;
 use crate::reporting::progress::Progress;
 use crate::routing::route::Routing;
 
@@ -46,9 +45,12 @@ pub trait QueryStore: Send + Sync {
         limit: usize,
     ) -> Result<Readable<Vec<WorkspaceId>>>;
 
-    /// Returns the counters of the whole store, and lists of endpoints that need attention, with at most `limit` each.
-    /// Endpoints that were deleted or enabled a moment ago may still be listed.
+    /// Returns the counters of the whole store, and the endpoints with the largest and the oldest backlogs, at most `limit`
+    /// of each.
     async fn overview(&self, limit: usize) -> Result<Overview>;
+
+    /// Lists all endpoints that may need a person, without visiting the others. It skips partitions that fail.
+    async fn attention(&self) -> Result<Readable<Attention>>;
 
     /// Finds at most `limit` endpoints that have this id, or the text in this part of their URL, in no particular order. It
     /// reads the configurations of all endpoints, and skips the parts of the store that fail.
@@ -79,6 +81,9 @@ pub trait QueryStore: Send + Sync {
     /// Returns the given endpoints in the given order, for a page of a long list. Those that do not exist are left out.
     async fn endpoints_among(&self, workspace: &WorkspaceId, endpoints: &[EndpointId]) -> Result<Vec<Endpoint>>;
 
+    /// The same for endpoints of any workspaces of one partition.
+    async fn endpoints_across(&self, endpoints: &[(WorkspaceId, EndpointId)]) -> Result<Vec<(WorkspaceId, Endpoint)>>;
+
     /// Returns an endpoint.
     async fn endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Endpoint>>;
 
@@ -100,10 +105,7 @@ pub trait QueryStore: Send + Sync {
         limit: usize,
     ) -> Result<Vec<Attempt>>;
 
-    /// Returns what an endpoint has lost in its last outage with a loss.
-    async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>>;
-
-    /// Returns how an endpoint's backlog has changed lately, if maintenance has measured it.
+    /// Returns how an endpoint's backlog has changed lately.
     async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>>;
 
     /// The partition that has a workspace.

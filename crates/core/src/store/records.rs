@@ -24,9 +24,12 @@ use crate::credentials::signing::{Secrets, SignedBy, SigningKey};
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, LaneId};
 use crate::names;
 use crate::process::clock::millis;
+use crate::reporting::loss::Loss;
 use crate::reporting::notice::{DisableReason, DropReason};
+use crate::reporting::swallowed::Swallowed;
 use crate::routing::conditions::Conditions;
 use crate::settings::body_format::BodyFormat;
+use crate::settings::found_pace::Throttling;
 use crate::settings::pace::Rate;
 use crate::settings::policy::{OnExhausted, Policy};
 use crate::store::queued_event::QueuedEvent;
@@ -263,6 +266,9 @@ impl Config {
     }
 }
 
+/// How many of the newest rows of a log are searched for [`Endpoint::last_test`].
+pub const TEST_ROWS: u64 = 10;
+
 /// The current state of an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Endpoint {
@@ -284,8 +290,21 @@ pub struct Endpoint {
     pub oldest_ms: Option<u64>,
     /// The last attempt, unless it is older than the maximum age of the log. Skipped events and test events do not count.
     pub last_attempt: Option<Attempt>,
+    /// The last test, if it follows the last attempt and is among the newest [`TEST_ROWS`] rows of the log.
+    pub last_test: Option<Attempt>,
+    /// Whether the head of any lane has failed, and is being retried.
+    pub has_retrying_lane: bool,
+    /// What is remembered of its receiver's 429s.
+    pub throttling: Throttling,
+    /// The failures in the error quota at the moment when that disabled it, by endpoint in the order of ids. It is empty if the
+    /// endpoint is not disabled for that reason.
+    pub quota_shares: Vec<(EndpointId, u32)>,
     /// The dropped events that can be resent.
     pub dropped: DroppedSummary,
+    /// What it has lost in its last outage with a loss.
+    pub loss: Option<Loss>,
+    /// What a bot filter has last swallowed.
+    pub swallowed: Option<Swallowed>,
     /// The rule that is in force: its own, or the operator's.
     pub on_exhausted: OnExhausted,
 }
@@ -337,6 +356,16 @@ impl Endpoint {
     /// Whether it is enabled, and makes no attempts because its receiver has asked for a pause.
     pub fn is_in_pause(&self, now_ms: u64) -> bool {
         self.disabled.is_none() && self.health.probe.is_some_and(|probe| probe.not_before_ms > now_ms)
+    }
+
+    /// Whether [`Attention::troubled`](super::overview::Attention::troubled) has to list it.
+    pub fn is_troubled(&self, now_ms: u64) -> bool {
+        let has_failed = self.last_attempt.as_ref().is_some_and(|last| matches!(last.row.outcome, Outcome::Failed(_)));
+        let may_be_limited = self.backlog_events > 0 && self.throttling.at_ms > 0;
+        let lacks_events = self.dropped.missed() > 0
+            || self.loss.is_some_and(|loss| loss.is_recent(now_ms))
+            || self.swallowed.is_some_and(|swallowed| swallowed.is_recent(now_ms));
+        has_failed || self.health.probe.is_some() || may_be_limited || lacks_events
     }
 
     /// The status, as in the contract.
@@ -409,7 +438,7 @@ pub struct AttemptRow {
     /// The beginning of the response's body.
     pub excerpt: String,
     /// The headers of the response, one per line, if a failed attempt or a test had a status other than 200, or if
-    /// they show a redirect.
+    /// they show a redirect or a bot filter.
     pub response_headers: String,
     /// One line about how the attempt was made or ended. It may be empty.
     pub detail: String,

@@ -28,7 +28,7 @@ pub fn attempt_row(
     };
     let response_headers = match (outcome, attempted) {
         (Outcome::Failed(_), Some(attempted)) => masked(&lease.config, &attempted.response_headers),
-        (Outcome::Delivered, Some(attempted)) if shows_sign_in(&lease.config, attempted) => {
+        (Outcome::Delivered, Some(attempted)) if shows_interception(&lease.config, attempted) => {
             masked(&lease.config, &attempted.response_headers)
         }
         _ => String::new(),
@@ -70,14 +70,14 @@ pub(super) fn test_row(
     AttemptRow { response_headers, ..attempt_row(lease, outcome, Some(attempted), signed_at) }
 }
 
-/// Whether the headers of a delivery show that the event may not have arrived. A 200 has no headers here.
-fn shows_sign_in(config: &Config, attempted: &FinishedAttempt) -> bool {
+/// Whether the headers of a delivery show that a sign-in or a bot filter has answered.
+fn shows_interception(config: &Config, attempted: &FinishedAttempt) -> bool {
     if attempted.response_headers.is_empty() {
         return false;
     }
     let plain = Exchange::new(Outcome::Delivered, attempted.status());
     let exchange = Exchange { url: &config.url, headers: &attempted.response_headers, ..plain };
-    Cause::of_delivery(&exchange) == Cause::AcceptedRedirect
+    matches!(Cause::of_delivery(&exchange), Cause::AcceptedRedirect | Cause::BotFilter)
 }
 
 /// The URL of a channel is the only credential that it gets, and an error page can repeat it. Other URLs are masked when a row is

@@ -1,23 +1,24 @@
 //! Whether lost events can be sent again.
 
 use recadero_core::ids::{ContactHash, EventType};
+use recadero_core::report::missing::Lost;
 use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::Store;
 use recadero_core::store::records::Workspace;
 use recadero_core::store::replays::ReplayState::{Cancelled, Done, Running};
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
 use recadero_core::store::short_forms::ShortForms;
-use recadero_core::store::{Store, StoreError};
 
 use super::fixtures::{EXTENT, failure, gap};
 use super::installation::Installation;
-use crate::lost::Payloads;
-use crate::{Extent, Lost};
+use crate::Extent;
+use crate::lost::{self, Payloads};
 
 /// Seven events that were received from 200 on, and lost until 300.
 fn lost(payloads: Payloads) -> Lost {
     let loss = Loss { events: 7, copies: 0, since_ms: 200, last_ms: 300, last_seq: 9, epoch: 1, is_told: false };
-    Lost::new(loss, 0, payloads)
+    lost::of(loss, 0, payloads)
 }
 
 fn replay(state: ReplayState, filter: ReplayFilter) -> Replay {
@@ -57,8 +58,8 @@ fn the_archive_has_all_some_or_none_of_the_lost_events() {
     ] {
         let lost = lost(payloads);
         assert_eq!((lost.is_archived, lost.is_archive_incomplete), (is_archived, is_incomplete), "{case}");
-        assert_eq!(lost.events_left(Some(&replay(Done, of_archive()))), left_after_replay, "{case}");
-        assert_eq!(lost.events_left(None), 7, "{case}");
+        assert_eq!(lost.events_left(true), left_after_replay, "{case}");
+        assert_eq!(lost.events_left(false), 7, "{case}");
     }
 }
 
@@ -81,16 +82,14 @@ fn only_a_finished_replay_of_all_drops_of_the_period_from_the_archive_resends_th
     ] {
         let replay = replay(state, filter);
         assert_eq!(lost.is_resent_by(&replay), expected, "{replay:?}");
-        assert_eq!(lost.events_left(Some(&replay)) == 0, expected, "{replay:?}");
     }
 }
 
 #[test]
-fn only_a_damaged_journal_leaves_open_whether_payloads_are_kept() {
-    assert!(matches!(Payloads::of(Ok(EXTENT)), Ok(Payloads::Kept(_))));
-    assert!(matches!(Payloads::of(Ok(Extent { has_payloads: false, ..EXTENT })), Ok(Payloads::NotKept)));
-    assert!(matches!(Payloads::of(Err(StoreError::Refused("damaged".to_owned()))), Ok(Payloads::Unknown)));
-    assert!(Payloads::of(Err(failure())).is_err());
+fn only_an_unreadable_journal_leaves_open_whether_payloads_are_kept() {
+    assert!(matches!(Payloads::of(Ok(EXTENT)), Payloads::Kept(_)));
+    assert!(matches!(Payloads::of(Ok(Extent { has_payloads: false, ..EXTENT })), Payloads::NotKept));
+    assert!(matches!(Payloads::of(Err(failure())), Payloads::Unknown));
 }
 
 #[tokio::test]
@@ -103,7 +102,7 @@ async fn lost_events_are_archived_unless_their_workspace_deletes_payloads() {
         let mut workspace = Workspace::default();
         workspace.retention.deletes_payloads = deletes_payloads;
         store.put_workspace(&it.workspace, &workspace).await.unwrap();
-        let lost = Lost::read(store, &it.policy, &it.workspace, &it.endpoint, loss).await.unwrap();
+        let lost = lost::read(store, &it.policy, &it.workspace, &it.endpoint, loss).await;
         assert_eq!(lost.is_archived, is_archived);
         assert_eq!(lost.since_ms, it.endpoint.config.created_ms);
     }

@@ -10,7 +10,8 @@ use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
 use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
 use recadero_core::process::clock::millis;
-use recadero_core::reporting::notice::{DropReason, EVICTION_WARNING_PREFIX, NoticeKind, WarningReason};
+use recadero_core::reporting::delay_warnings::Finding;
+use recadero_core::reporting::notice::{DropReason, Notice, WarningCause};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Result;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
@@ -52,7 +53,9 @@ impl MaintenanceStore for MemoryStore {
                 maintain_endpoint(endpoint, retention, &operation);
                 endpoint.warn_of_filling(&mut operation);
                 endpoint.measure_progress(now_ms);
-                endpoint.watch_delay(&mut operation);
+                if endpoint.watch_delay(now_ms) {
+                    step.late.push((endpoint.workspace.clone(), endpoint.id.clone()));
+                }
                 overflowed += std::mem::take(&mut endpoint.dropped_list.overflowed);
                 if endpoint.move_progress(now_ms) != MoveProgress::Done {
                     due_moves.push((endpoint.workspace.clone(), endpoint.id.clone()));
@@ -144,11 +147,17 @@ impl MaintenanceStore for MemoryStore {
         let warns =
             endpoint.is_behind(operation.policy) && endpoint.dropped_list.warnings.warns_of_being_behind(now_ms);
         if warns {
-            let id = format!("behind-{}-{now_ms}", endpoint.id);
-            let notice = endpoint.notice(NoticeKind::Warning, id, WarningReason::Behind.as_str(), now_ms);
+            let notice = endpoint.warning(WarningCause::Behind, now_ms);
             operation.outbox(&endpoint.workspace).record_unless_full(&notice);
         }
         Ok(warns)
+    }
+
+    async fn record_delay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, finding: Finding) -> Result<()> {
+        if let Some((endpoint, mut operation)) = self.lock().change_endpoint(workspace, endpoint) {
+            endpoint.record_delay(finding, &mut operation);
+        }
+        Ok(())
     }
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
@@ -254,7 +263,7 @@ fn warn_of_expiry(endpoint: &mut EndpointState, operation: &mut Operation<'_>) -
         return false;
     }
     let id = format!("certificate-{}-{fingerprint}", endpoint.id);
-    let notice = endpoint.notice(NoticeKind::Warning, id, WarningReason::Certificate.as_str(), operation.now_ms);
+    let notice = Notice { id, ..endpoint.warning(WarningCause::Certificate, operation.now_ms) };
     operation.outbox(&endpoint.workspace).record(&notice, notice.at_ms);
     endpoint.warned_certificate = Some(fingerprint);
     true
@@ -302,8 +311,7 @@ fn evict(
     }
     let now_ms = operation.now_ms;
     if endpoint.dropped_list.gone.events > gone_events && endpoint.dropped_list.warnings.warns_of_eviction(now_ms) {
-        let id = format!("{EVICTION_WARNING_PREFIX}{}-{now_ms}", endpoint.id);
-        let notice = endpoint.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
+        let notice = endpoint.warning(WarningCause::Evicted, now_ms);
         operation.outbox(&endpoint.workspace).record_unless_full(&notice);
     }
     let freed_bytes = stored_bytes - endpoint.stored_bytes();

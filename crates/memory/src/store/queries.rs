@@ -8,14 +8,13 @@ use async_trait::async_trait;
 use recadero_core::attempts::quota::ErrorWindow;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::process::clock::millis;
-use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::progress::Progress;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
 use recadero_core::store::history::{EventState, History, LogReach, PastDrop, PastEvent, first_seq};
 use recadero_core::store::lease::Pool;
-use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
+use recadero_core::store::overview::{Attention, Overview};
 use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{
@@ -54,23 +53,33 @@ impl QueryStore for MemoryStore {
         let stats = state.stats(&partitions);
         let endpoints = || state.workspaces.values().flat_map(|workspace| workspace.endpoints.values());
         let key = |endpoint: &EndpointState| (endpoint.workspace.clone(), endpoint.id.clone());
-        let disabled = endpoints().filter_map(|endpoint| Some((Reverse(endpoint.disabled?.at_ms), key(endpoint))));
         let largest = endpoints().filter(|endpoint| endpoint.backlog_events > 0);
         let largest = largest.map(|endpoint| (Reverse(endpoint.backlog_events), key(endpoint)));
         let oldest = endpoints().filter_map(|endpoint| Some((endpoint.oldest_ms()?, key(endpoint))));
-        let suspect = partitions.iter().flat_map(|partition| {
-            let lanes = state.lanes_by_due_time(*partition, Pool::Suspect).into_iter().take(SUSPECT_LANES_MAX);
-            lanes.map(|(due_ms, lane)| (due_ms, (lane.workspace.clone(), lane.endpoint.clone())))
-        });
         Ok(Overview {
             is_incomplete: false,
             backlog_events: stats.backlog_events,
             endpoints: stats.endpoints,
-            disabled: Overview::first(disabled.collect(), limit),
-            suspect: Overview::first(suspect.collect(), limit),
             largest: Overview::first(largest.collect(), limit),
             oldest: Overview::first(oldest.collect(), limit),
         })
+    }
+
+    async fn attention(&self) -> Result<Readable<Attention>> {
+        let state = self.lock();
+        let mut attention = Attention::default();
+        for endpoint in state.workspaces.values().flat_map(|workspace| workspace.endpoints.values()) {
+            let key = || (endpoint.workspace.clone(), endpoint.id.clone());
+            attention.disabled.extend(endpoint.disabled.map(|disabled| (disabled.at_ms, key())));
+            if endpoint.snapshot(&state.policy, state.now_ms).is_troubled(state.now_ms) {
+                attention.troubled.insert(key());
+            }
+        }
+        for partition in (0..state.partitions).map(Partition) {
+            let lanes = state.lanes_by_due_time(partition, Pool::Suspect).into_iter();
+            attention.troubled.extend(lanes.map(|(_, lane)| (lane.workspace.clone(), lane.endpoint.clone())));
+        }
+        Ok(Readable::complete(attention))
     }
 
     async fn search(&self, search: &Search) -> Result<Found> {
@@ -120,6 +129,12 @@ impl QueryStore for MemoryStore {
         Ok(endpoints.map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)).collect())
     }
 
+    async fn endpoints_across(&self, endpoints: &[(WorkspaceId, EndpointId)]) -> Result<Vec<(WorkspaceId, Endpoint)>> {
+        let state = self.lock();
+        let endpoints = endpoints.iter().filter_map(|(workspace, endpoint)| state.endpoint(workspace, endpoint));
+        Ok(endpoints.map(|it| (it.workspace.clone(), it.snapshot(&state.policy, state.now_ms))).collect())
+    }
+
     async fn endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Endpoint>> {
         let state = self.lock();
         Ok(state.endpoint(workspace, endpoint).map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)))
@@ -162,13 +177,9 @@ impl QueryStore for MemoryStore {
         Ok(rows.take(limit.min(PAGE_ROWS_MAX)).cloned().collect())
     }
 
-    async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
-        Ok(self.lock().endpoint(workspace, endpoint).and_then(|endpoint| endpoint.loss))
-    }
-
     async fn progress(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Progress>> {
         let state = self.lock();
-        Ok(state.endpoint(workspace, endpoint).and_then(|endpoint| endpoint.progress(state.now_ms)))
+        Ok(state.endpoint(workspace, endpoint).map(|endpoint| endpoint.progress(state.now_ms)))
     }
 
     fn workspace_partition(&self, workspace: &WorkspaceId) -> Option<Partition> {

@@ -10,18 +10,19 @@
 
 use askama::Template;
 use recadero_core::advice::cause::Cause;
-use recadero_core::advice::next_step::NextStep;
 use recadero_core::failures::FailureCause;
 use recadero_core::parsing::masking::{mask_urls, masked_url};
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_core::process::clock::millis;
+use recadero_core::report::Report;
+use recadero_core::report::next_step::NextStep;
+use recadero_core::report::state::State;
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::records::{Attempt, Endpoint};
-use recadero_texts::{Explanation, Locale, Mail, Occasion, Texts, fill, short_duration};
+use recadero_texts::{Locale, Mail, Occasion, Texts, fill, short_duration};
 use url::Url;
 
-use super::catching_up;
 use super::facts::{Facts, Lost};
 use super::what_to_do::WhatToDo;
 
@@ -49,18 +50,8 @@ pub struct EmailBody {
 impl EmailBody {
     /// Writes the e-mail for a notice in the language of its workspace. Without a `public_url` it contains no links.
     pub fn of(notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> Self {
-        Self::with_lost(notice, facts, Lost::of_endpoint(facts, policy), policy, public_url)
-    }
-
-    pub(super) fn with_lost(
-        notice: &Notice,
-        facts: &Facts,
-        lost: Lost,
-        policy: &Policy,
-        public_url: Option<&Url>,
-    ) -> Self {
         const INFALLIBLE: &str = "templates of strings and numbers do not fail";
-        let view = &View::of(notice, facts, lost, policy, public_url);
+        let view = &View::of(notice, facts, Lost::of(notice, facts, policy), policy, public_url);
         let (text, html) = (Text { view }.render().expect(INFALLIBLE), Html { view }.render().expect(INFALLIBLE));
         Self {
             subject: one_line(&format!("{}: {} ({})", view.title, view.name, view.workspace), usize::MAX),
@@ -146,18 +137,21 @@ impl View {
         let policy = own_policy.as_deref().unwrap_or(policy);
         let values = values(locale, notice, facts, policy);
         let fill = |sentence: &str| fill(sentence, &values);
-        let what_to_do = WhatToDo::of(occasion, facts, lost, policy, notice.at_ms);
-        let advice = what_to_do.as_ref().map(|what_to_do| &what_to_do.advice);
-        let step = advice.and_then(|advice| advice.next_step());
-        let failure = what_to_do.as_ref().and_then(WhatToDo::failure);
-        let config = endpoint.map(|endpoint| &endpoint.config);
-        let explanation = failure.and_then(|failure| Explanation::of_row(locale, &failure.row, config, policy));
-        let sibling = advice.and_then(|advice| {
-            let (sibling, failures) = advice.blamed_sibling()?;
-            Some((Texts::of(locale).repair.sibling)(&name(sibling), *failures, advice.shares.as_ref()?.own))
+        let what_to_do = WhatToDo::of(locale, occasion, facts, lost, policy);
+        let report = what_to_do.as_ref().map(|what_to_do| what_to_do.report);
+        let step = report.and_then(|report| report.next_step);
+        let (failure_cause, mut explanation) = what_to_do.as_ref().and_then(|it| it.problem.clone()).unzip();
+        let blame =
+            report.and_then(|report| report.blame.as_ref()).filter(|_| failure_cause == Some(Cause::SharedQuota));
+        let sibling = blame.map(|blame| {
+            let texts = &Texts::of(locale).repair;
+            let name = blame.endpoint.as_ref().map_or_else(|| texts.deleted_sibling.to_owned(), name);
+            (texts.sibling)(&name, blame.failures, blame.own_failures)
         });
-        let failure_cause = failure.zip(config).and_then(|(failure, config)| config.cause_of(&failure.row, policy));
-        let mut sentences = Vec::from_iter(explanation.as_ref().map(|explanation| explanation.action.clone()));
+        if sibling.is_some() {
+            explanation = None;
+        }
+        let mut sentences = Vec::from_iter(what_to_do.as_ref().and_then(|it| it.first_sentence(Texts::of(locale))));
         if failure_cause.is_some_and(Cause::is_filter) && !policy.egress_addresses.is_empty() {
             let addresses = policy.egress_addresses.join(", ");
             sentences.push(format!("{} {addresses}.", Texts::of(locale).repair.allow_addresses));
@@ -211,7 +205,9 @@ impl View {
             advice: fill(&sentences.join(" ")),
             what_happened: sibling.or(explanation.as_ref().map(|explanation| explanation.what.clone())),
             likely_cause: explanation.map(|explanation| explanation.cause),
-            stake: endpoint.and_then(|endpoint| stake(locale, occasion, endpoint, lost, policy)),
+            stake: endpoint
+                .zip(report)
+                .and_then(|(endpoint, report)| stake(locale, occasion, endpoint, report, lost, policy)),
             background: background(texts, occasion, facts, policy).map(fill),
             link: page.as_ref().map(|page| format!("{page}{below}")),
             button,
@@ -252,7 +248,7 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
         ("timeout", locale.duration(policy.timeout)),
         ("kept_for", locale.duration(policy.limits.backlog_age)),
         ("archived_for", facts.archived_for(policy).map(short_duration).unwrap_or_default()),
-        ("delay", catching_up::delay(facts).map(|delay| locale.duration(delay)).unwrap_or_default()),
+        ("delay", WhatToDo::delay(facts).map(|delay| locale.duration(delay)).unwrap_or_default()),
         ("failed_at", time(facts.last.as_ref().map(|last| last.at_ms))),
         ("retried_at", time(endpoint.and_then(|endpoint| endpoint.next_probe_ms))),
         ("dropped_expire", time(endpoint.and_then(|endpoint| endpoint.dropped.expires_ms))),
@@ -271,7 +267,7 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
         Occasion::Gone if is_chat => vec![texts.channel_gone],
         Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
-        Occasion::Delayed if catching_up::delay(facts).is_some() => vec![(texts.opening)(occasion), texts.late],
+        Occasion::Delayed if WhatToDo::delay(facts).is_some() => vec![(texts.opening)(occasion), texts.late],
         _ => vec![(texts.opening)(occasion)],
     };
     if facts.is_our_outage {
@@ -299,13 +295,27 @@ fn background(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) 
 }
 
 /// The events that the receiver lacks, and the time at which the first of them reaches a limit of age.
-fn stake(locale: Locale, occasion: Occasion, endpoint: &Endpoint, lost: Lost, policy: &Policy) -> Option<String> {
+fn stake(
+    locale: Locale,
+    occasion: Occasion,
+    endpoint: &Endpoint,
+    report: &Report,
+    lost: Lost,
+    policy: &Policy,
+) -> Option<String> {
     if occasion == Occasion::Certificate {
         return None;
     }
     let texts = &Texts::of(locale).mail;
-    let mut events = endpoint.backlog_events;
-    let mut deadlines = Vec::from_iter(endpoint.oldest_ms.map(|at_ms| at_ms + millis(policy.limits.backlog_age)));
+    let mut events = 0;
+    let mut deadlines = Vec::new();
+    // The events that wait at an endpoint that works are on their way.
+    let is_delivering = matches!(report.state, State::Healthy | State::Behind | State::Dropped | State::Limited { .. });
+    let is_about_waiting = occasion.looks_ahead() || occasion == Occasion::Behind;
+    if is_about_waiting || !is_delivering && occasion != Occasion::Swallowed {
+        events += endpoint.backlog_events;
+        deadlines.extend(endpoint.oldest_ms.map(|at_ms| at_ms + millis(policy.limits.backlog_age)));
+    }
     if !occasion.looks_ahead() && endpoint.dropped.missed() > 0 {
         events += endpoint.dropped.missed();
         deadlines.extend(endpoint.dropped.expires_ms);

@@ -8,15 +8,19 @@
 
 use std::time::Duration;
 
-use recadero_core::failures::{FailureCause, Findings, count_causes, recent_failures};
+use recadero_core::failures::{FailureCause, count_causes, recent_failures};
 use recadero_core::ids::EndpointId;
+use recadero_core::report::Report;
+use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::Notice;
-use recadero_core::reporting::remedies::Speed;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::records::{Attempt, Endpoint, QuotaUse, Workspace};
 use recadero_core::store::{Result, Store};
+use recadero_history::{Depth, Reporter};
 use recadero_texts::Occasion;
+
+use super::EmailWriter;
 
 /// The maximum number of other endpoints that an e-mail lists.
 const OTHERS_MAX: usize = 5;
@@ -28,7 +32,7 @@ const LATE_AFTER_MS: u64 = 3_000;
 const ASK_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// The current details of a notice's endpoint and workspace.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct Facts {
     /// The name of the platform that writes.
     pub platform: String,
@@ -47,10 +51,8 @@ pub struct Facts {
     pub others: Vec<(Endpoint, u32)>,
     /// For a notice about a large backlog: whether an outage on the platform's side has kept the events waiting.
     pub is_our_outage: bool,
-    /// What the advice is based on.
-    pub findings: Findings,
-    /// What limits the endpoint, if it has a backlog or the notice is about one.
-    pub speed: Option<Speed>,
+    /// How the endpoint is doing now. `None` if it has been deleted.
+    pub report: Option<Report>,
 }
 
 impl Facts {
@@ -70,25 +72,23 @@ pub struct Lost {
 }
 
 impl Lost {
-    /// What the endpoint's own record says. It forgets a loss at the next delivery.
-    pub fn of_endpoint(facts: &Facts, policy: &Policy) -> Self {
-        let events = facts.endpoint.as_ref().map_or(0, |endpoint| endpoint.dropped.gone);
-        Self { events, copies: 0, is_archived: facts.archived_for(policy).is_some(), is_archive_incomplete: false }
-    }
-
-    /// Reads the count of the outage that a notice belongs to.
-    pub async fn read(store: &dyn Store, policy: &Policy, notice: &Notice, facts: &Facts) -> Result<Self> {
-        if let Some(endpoint) = &facts.endpoint
-            && let Some(loss) = store.loss(&notice.workspace, &endpoint.id).await?
+    /// The count of the outage that a notice belongs to. Without one, what the endpoint's dropped list says, which forgets a
+    /// loss at the next delivery.
+    pub fn of(notice: &Notice, facts: &Facts, policy: &Policy) -> Self {
+        let endpoint = facts.endpoint.as_ref();
+        if let Some((endpoint, lost)) = endpoint.zip(facts.report.as_ref().and_then(|report| report.missing.lost))
+            && (lost.loss.is_of_last_outage(endpoint.enable_epoch) || notice.at_ms <= lost.loss.last_ms)
         {
-            let is_current = loss.is_of_last_outage(endpoint.enable_epoch) && loss.is_recent(notice.at_ms);
-            if is_current || notice.at_ms <= loss.last_ms {
-                let recadero_history::Lost { is_archived, is_archive_incomplete, .. } =
-                    recadero_history::Lost::read(store, policy, &notice.workspace, endpoint, loss).await?;
-                return Ok(Self { events: loss.events, copies: loss.copies, is_archived, is_archive_incomplete });
-            }
+            let Loss { events, copies, .. } = lost.loss;
+            return Self {
+                events,
+                copies,
+                is_archived: lost.is_archived,
+                is_archive_incomplete: lost.is_archive_incomplete,
+            };
         }
-        Ok(Self::of_endpoint(facts, policy))
+        let events = endpoint.map_or(0, |endpoint| endpoint.dropped.gone);
+        Self { events, copies: 0, is_archived: facts.archived_for(policy).is_some(), is_archive_incomplete: false }
     }
 }
 
@@ -97,7 +97,8 @@ impl Lost {
 /// # Errors
 ///
 /// Those of the store.
-pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &Notice) -> Result<Facts> {
+pub async fn read(writer: &EmailWriter, notice: &Notice) -> Result<Facts> {
+    let (store, policy) = (&*writer.store, &*writer.policy);
     let (workspace, occasion) = (&notice.workspace, Occasion::of(notice));
     let mut quota = match occasion {
         Occasion::QuotaWarning | Occasion::Quota => store.quota(workspace).await?,
@@ -117,7 +118,7 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
     let endpoint = store.endpoint(workspace, id).await?;
     let last_attempt = endpoint.as_ref().and_then(|endpoint| endpoint.last_attempt.as_ref());
     let mut failures = match occasion {
-        Occasion::Recovered | Occasion::Certificate => Vec::new(),
+        Occasion::Recovered | Occasion::Certificate | Occasion::Swallowed => Vec::new(),
         // Earlier failures are not the cause, or were days ago. What matters is whether the next attempt would fail as well.
         Occasion::Expiring | Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted => {
             last_attempt
@@ -138,20 +139,15 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
         (Some(endpoint), Occasion::Filling | Occasion::Evicted) => is_our_outage(store, notice, endpoint).await,
         _ => false,
     };
-    let mut findings = Findings::default();
-    let mut speed = None;
+    let mut report = None;
     if let Some(endpoint) = &endpoint {
-        // A warning must go out even if the log cannot be read. The endpoint itself has its last attempt.
-        findings = Findings::read(store, policy, workspace, endpoint).await.unwrap_or_default();
-        if occasion.is_about_backlog() || (endpoint.backlog_events > 0 && endpoint.disabled.is_none()) {
-            speed = recadero_history::read_speed(store, workspace, endpoint).await.ok();
-        }
+        let reporter = Reporter { store, policy, now_ms: writer.clock.unix_ms() };
+        report = Some(reporter.report(workspace, endpoint, is_our_outage, Depth::Full).await);
     }
     Ok(Facts {
         is_our_outage,
-        findings,
-        speed,
-        platform: platform.to_owned(),
+        report,
+        platform: writer.platform.clone(),
         workspace: store.workspace(workspace).await?,
         quota_used: worst.is_some().then_some(quota.used),
         causes: count_causes(&failures),

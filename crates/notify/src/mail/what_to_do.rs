@@ -1,19 +1,24 @@
-//! Puts an endpoint's [`Advice`] into the words of an e-mail: its button, and the sentences that say what to do.
+//! Puts an endpoint's [`Report`] into the words of an e-mail: its cause, its button, and the sentences that say what to do.
 
-use recadero_core::advice::next_step::NextStep;
-use recadero_core::failures::{Advice, Circumstances};
-use recadero_core::process::clock::millis;
-use recadero_core::reporting::delay_warnings::LONG_DELAY_MS;
+use std::time::Duration;
+
+use recadero_core::advice::cause::Cause;
+use recadero_core::process::clock::about;
+use recadero_core::report::Report;
+use recadero_core::report::delay::Brake;
+use recadero_core::report::next_step::NextStep;
+use recadero_core::report::state::State;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::records::{Attempt, Endpoint};
-use recadero_texts::{Occasion, Text, Texts};
+use recadero_core::store::records::Endpoint;
+use recadero_texts::{Explanation, Locale, Occasion, Text, Texts};
 
-use super::catching_up;
 use super::facts::{Facts, Lost};
 
 /// The advice for the state that the endpoint is in when the e-mail is written.
 pub struct WhatToDo<'a> {
-    pub advice: Advice,
+    pub report: &'a Report,
+    /// What went wrong, if the e-mail says so.
+    pub problem: Option<(Cause, Explanation)>,
     occasion: Occasion,
     facts: &'a Facts,
     endpoint: &'a Endpoint,
@@ -22,79 +27,87 @@ pub struct WhatToDo<'a> {
 
 impl<'a> WhatToDo<'a> {
     /// `None` if the endpoint has been deleted.
-    pub fn of(occasion: Occasion, facts: &'a Facts, lost: Lost, policy: &Policy, now_ms: u64) -> Option<Self> {
-        let endpoint = facts.endpoint.as_ref()?;
-        let is_long = catching_up::delay(facts).is_some_and(|delay| millis(delay) > LONG_DELAY_MS);
-        let circumstances = Circumstances {
-            now_ms,
-            is_behind: catching_up::remedy(facts).is_some() && (occasion.is_about_backlog() || is_long),
-            is_our_outage: facts.is_our_outage,
-            has_lost_events: lost.events > 0 && lost.is_archived,
-            // An e-mail is read later, when a replay has ended.
-            is_resending: false,
-        };
-        let advice = Advice::of(endpoint, facts.findings.clone(), circumstances, policy);
-        Some(Self { advice, occasion, facts, endpoint, lost })
-    }
-
-    /// The failed attempt that the e-mail explains.
-    pub fn failure(&self) -> Option<&Attempt> {
-        let is_about_something_else = matches!(self.occasion, Occasion::Manual | Occasion::Certificate);
-        if is_about_something_else || self.advice.blamed_sibling().is_some() {
-            return None;
-        }
-        match &self.advice.latest {
-            Some((attempt, cause)) if cause.needs_repair() && self.advice.is_under_repair() => Some(attempt),
+    pub fn of(locale: Locale, occasion: Occasion, facts: &'a Facts, lost: Lost, policy: &Policy) -> Option<Self> {
+        let (endpoint, report) = facts.endpoint.as_ref().zip(facts.report.as_ref())?;
+        let config = &endpoint.config;
+        let problem = match occasion {
+            Occasion::Manual | Occasion::Certificate => None,
+            _ if report.cause.is_some() => report.cause.zip(Explanation::of_report(locale, report, config, policy)),
             // A receiver that fails only now and then also drops events, and uses up the quota.
-            _ if matches!(self.occasion, Occasion::QuotaWarning | Occasion::Dropping) => {
-                self.facts.last.as_ref().filter(|last| self.endpoint.config.had_current_url(last))
+            Occasion::QuotaWarning | Occasion::Dropping => {
+                facts.last.as_ref().filter(|last| config.had_current_url(last)).and_then(|last| {
+                    config.cause_of(&last.row, policy).zip(Explanation::of_row(locale, &last.row, Some(config), policy))
+                })
             }
             _ => None,
-        }
+        };
+        Some(Self { report, problem, occasion, facts, endpoint, lost })
+    }
+
+    /// How long new events wait. `None` if that is not known, or the endpoint is not delivering them.
+    pub fn delay(facts: &Facts) -> Option<Duration> {
+        let report = facts.report.as_ref().filter(|report| !report.remedies.is_empty())?;
+        report.delay?.wait_ms.map(about)
     }
 
     /// The label of the button, and its path below the endpoint's page. The steps of a repair are all on that page.
     pub fn button(&self, texts: &Texts) -> (Text, &'static str) {
-        match self.advice.next_step() {
+        match self.report.next_step {
             _ if self.occasion == Occasion::Certificate => (texts.mail.open_button, ""),
             Some(NextStep::Test | NextStep::Enable) if self.endpoint.disabled.is_some() => {
                 (texts.mail.enable_button, "")
             }
-            Some(step) if step.is_repair() && self.advice.is_under_repair() => (texts.repair.title, ""),
+            Some(_) if self.repair().is_some() => (texts.repair.title, ""),
             Some(NextStep::Resend) => (texts.mail.resend_button, ""),
             // Only the overview tells of lost events.
-            Some(NextStep::SpeedUp) if self.occasion != Occasion::Evicted => (texts.speed_up.title, "/speed-up"),
+            _ if self.occasion == Occasion::Evicted => (texts.mail.open_button, ""),
+            _ if self.is_about_speed() && !self.report.remedies.is_empty() => (texts.speed_up.title, "/speed-up"),
             _ => (texts.mail.open_button, ""),
         }
     }
 
-    /// The sentences that follow the remedy of the failure, if the e-mail explains one.
+    /// The first sentence about what to do: that of the cause, unless the next step has one of its own.
+    pub fn first_sentence(&self, texts: &Texts) -> Option<String> {
+        let (_, explanation) = self.problem.as_ref()?;
+        if let Some(blame) = self.report.blame.as_ref().filter(|blame| blame.is_bystander) {
+            return Some((texts.repair.sibling_next)(blame.standing).to_owned());
+        }
+        match self.report.next_step {
+            Some(NextStep::AcceptStatus(_)) if self.report.receiver.is_tested() => {
+                Some(texts.repair.check_test.to_owned())
+            }
+            Some(NextStep::AcceptStatus(_)) => Some(texts.repair.check_events.to_owned()),
+            _ if self.report.state == State::Behind => None,
+            _ => Some(explanation.action.clone()),
+        }
+    }
+
+    /// The sentences that follow.
     pub fn sentences(&self, all_texts: &Texts) -> Vec<String> {
         let texts = &all_texts.mail;
         if self.occasion == Occasion::Certificate {
             return vec![texts.replace_certificate.to_owned()];
         }
+        let missing = &self.report.missing;
         let mut sentences = Vec::new();
         let mut say = |sentence: &str| sentences.push(sentence.to_owned());
-        if self.advice.blamed_sibling().is_some() {
-            say(all_texts.repair.sibling_next);
-        }
-        match self.advice.next_step() {
-            _ if self.endpoint.disabled.is_some() => self.say_enabling(all_texts, &mut say),
-            Some(step) if step.is_repair() && self.advice.is_under_repair() => {
-                say(&(texts.select)(&self.label(all_texts, step)));
-                if self.endpoint.dropped.missed() > 0 {
-                    say(texts.dropped_after_test);
-                }
+        if self.endpoint.disabled.is_some() {
+            self.say_enabling(all_texts, &mut say);
+        } else if let Some(step) = self.repair() {
+            say(&(texts.select)(&self.label(all_texts, step)));
+            if missing.dropped > 0 && self.report.is_under_repair() {
+                say(texts.dropped_after_test);
+            } else if missing.swallowed_ms.is_some() {
+                say(texts.swallowed_after_test);
             }
-            step => {
-                let is_about_backlog = step == Some(NextStep::SpeedUp) || self.occasion.is_about_backlog();
-                if is_about_backlog && let Some(sentence) = catching_up::advice(all_texts, self.facts) {
-                    say(sentence);
-                }
-                if step == Some(NextStep::Resend) && self.endpoint.dropped.missed() > 0 {
-                    say(texts.resend_dropped);
-                }
+        } else {
+            if let Some(sentence) = self.catching_up(all_texts) {
+                say(sentence);
+            }
+            if self.report.next_step == Some(NextStep::Resend) && missing.dropped > 0 {
+                say(texts.resend_dropped);
+            } else if self.occasion == Occasion::Swallowed && missing.swallowed_ms.is_some() {
+                say(texts.resend_swallowed);
             }
         }
         if self.tells_of_loss() {
@@ -103,29 +116,57 @@ impl<'a> WhatToDo<'a> {
                 say(texts.history_incomplete);
             }
         }
-        if sentences.is_empty() && self.failure().is_none() && !self.endpoint.paused {
+        if sentences.is_empty() && self.first_sentence(all_texts).is_none() && !self.endpoint.paused {
             sentences.push(texts.nothing_to_do.to_owned());
         }
         sentences
     }
 
+    /// The next step, if it repairs something. The first test of a new endpoint does not.
+    fn repair(&self) -> Option<NextStep> {
+        let has_problem = self.report.is_under_repair() || self.report.state.has_failures();
+        self.report.next_step.filter(|step| step.is_repair() && has_problem)
+    }
+
+    fn is_about_speed(&self) -> bool {
+        self.occasion.is_about_backlog()
+            || self.report.state == State::Behind
+            || self.report.next_step == Some(NextStep::SpeedUp)
+    }
+
+    /// The advice on the backlog of an enabled endpoint that needs no repair.
+    fn catching_up(&self, texts: &Texts) -> Option<Text> {
+        if !self.is_about_speed() {
+            return None;
+        }
+        if self.facts.is_our_outage {
+            return Some(texts.mail.after_our_outage);
+        }
+        match (self.report.remedies.first(), self.report.delay?.brake) {
+            (Some(remedy), _) => Some((texts.speed_up.advice)(*remedy)),
+            (None, Some(Brake::GentleStart { .. })) => Some(texts.mail.starting),
+            (None, _) => None,
+        }
+    }
+
     fn say_enabling(&self, all_texts: &Texts, say: &mut impl FnMut(&str)) {
         let texts = &all_texts.mail;
-        match self.advice.next_step() {
+        let has_answer = self.report.receiver.latest.is_some();
+        match self.report.next_step {
             _ if self.occasion == Occasion::Manual => say(texts.enable_if_unintended),
-            Some(NextStep::Enable) if self.advice.cause().is_some() => say(texts.enable),
+            Some(NextStep::Enable) if has_answer => say(texts.enable),
             Some(step) if step.is_repair() && step != NextStep::Test => {
                 say(&(texts.select)(&self.label(all_texts, step)));
                 say(texts.leads_to_enable);
             }
             _ => {
-                if self.advice.cause().is_none() {
+                if !has_answer {
                     say(texts.answer_in_time);
                 }
                 say(texts.test_and_enable);
             }
         }
-        if self.endpoint.dropped.missed() > 0 {
+        if self.report.missing.dropped > 0 {
             say(texts.with_dropped);
         }
         if self.occasion != Occasion::Manual {
@@ -146,6 +187,7 @@ impl<'a> WhatToDo<'a> {
             NextStep::ChangeFormat(format) => (texts.chat.offer)(format.label()),
             NextStep::FinishRotation => texts.secret.finish_rotation.to_owned(),
             NextStep::SetRate => texts.repair.set_rate.to_owned(),
+            NextStep::LowerRate => texts.repair.lower_rate.to_owned(),
             NextStep::SpeedUp => texts.speed_up.title.to_owned(),
             NextStep::Enable => texts.actions.enable.to_owned(),
             NextStep::Resend => texts.actions.resend.to_owned(),

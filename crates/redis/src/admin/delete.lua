@@ -2,7 +2,7 @@
 -- behind is purged later, in bounded steps.
 --
 --@flags allow-oom
---@keys partition key disabled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits borrowers
+--@keys partition key disabled troubled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits borrowers
 --@keys workspace key configs failures
 --@keys endpoint key failures
 --@include health/endpoint_state lanes/backlog admin/token_generation append/partial_events admin/stored_routing

@@ -7,11 +7,16 @@ function DropWarnings.may_warn(previous_ms)
   return previous_ms == 0 or previous_ms + DROP_WARNING_INTERVAL_MS <= now
 end
 
-function DropWarnings.record(endpoint, prefix, reason, count, due_ms)
-  DroppedList.save(endpoint)
+function DropWarnings.send(endpoint, cause, reason, count, due_ms)
   if Outbox.is_suppressed(endpoint.workspace.partition, 1) then return end
-  local id = prefix .. endpoint_id(endpoint) .. '-' .. now_text
-  Outbox.record_notice(id, 'endpoint.warning', endpoint, '', reason, count, due_ms or now_text)
+  local id = cause .. '-' .. endpoint_id(endpoint) .. '-' .. now_text
+  Outbox.record_notice(id, 'endpoint.warning', endpoint, '', reason, count, due_ms or now_text, cause)
+end
+
+-- Sends a warning that the caller has noted in the record of the dropped list.
+function DropWarnings.record(endpoint, cause, reason, count, due_ms)
+  DroppedList.save(endpoint)
+  DropWarnings.send(endpoint, cause, reason, count, due_ms)
 end
 
 -- The endpoint has dropped an event. A disabled endpoint and an eviction have warnings of their own.
@@ -20,7 +25,7 @@ function DropWarnings.warn_of_drop(endpoint)
   if endpoint.is_evicted then return end
   if endpoint.is_enabled == 0 or not DropWarnings.may_warn(list.warned_ms) then return end
   list.warned_ms = now
-  DropWarnings.record(endpoint, 'drops-', 'dropped', '')
+  DropWarnings.record(endpoint, 'drops', 'dropped', '')
 end
 
 function DropWarnings.warn_of_expiring_drops(endpoint)
@@ -28,5 +33,5 @@ function DropWarnings.warn_of_expiring_drops(endpoint)
   local is_due = list.unwarned_since_ms > 0 and list.unwarned_since_ms + policy.expiry_warning_after_ms <= now
   if not is_due or not DropWarnings.may_warn(list.expiry_warned_ms) then return end
   list.unwarned_since_ms, list.expiry_warned_ms = 0, now
-  DropWarnings.record(endpoint, 'expiring-', 'expiring', list.events)
+  DropWarnings.record(endpoint, 'expiring', 'expiring', list.events)
 end

@@ -2,7 +2,7 @@
 -- `reporting::loss`.
 --@include dropped/dropped_list dropped/drop_warnings
 --@records loss
---@constants LOSS_PAUSE_MS LOSS_WARNING_PREFIX FULL_WARNING_DELAY_MS
+--@constants LOSS_PAUSE_MS FULL_WARNING_DELAY_MS
 
 -- Warns once per outage. An eviction has its own warning, and that of a drop in the same step has the count too.
 local function warn_of_loss(endpoint, loss)
@@ -10,7 +10,7 @@ local function warn_of_loss(endpoint, loss)
   loss.is_told = 1
   local list = DroppedList.of(endpoint)
   if list.warned_ms == now or list.full_warned_ms <= now and now < list.full_warned_ms + FULL_WARNING_DELAY_MS then return end
-  DropWarnings.record(endpoint, LOSS_WARNING_PREFIX, 'dropped', '')
+  DropWarnings.record(endpoint, 'lost', 'dropped', '')
 end
 
 -- Counts an event that is no longer stored, although the owner has not asked for that. Of an expiry, the owner was warned

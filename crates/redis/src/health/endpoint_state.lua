@@ -81,7 +81,7 @@ function EndpointState.enable(endpoint, reason)
   end
   Health.save(endpoint)
   count_inactive_backlog(endpoint, false, 0)
-  call('HDEL', endpoint.key, 'disabled_reason', 'disabled_ms')
+  call('HDEL', endpoint.key, 'disabled_reason', 'disabled_ms', 'quota_shares')
   call('ZREM', endpoint.workspace.partition.disabled, endpoint_path(endpoint))
   local id = 'enabled-' .. endpoint_id(endpoint) .. '-' .. endpoint.enable_epoch
   Outbox.record_notice(id, 'endpoint.enabled', endpoint, '', reason, '', now_text)

@@ -4,6 +4,18 @@
 --@constants TOKEN_FAILURE_INTERVAL_MS
 local ErrorQuota = {}
 
+-- Records whose failures disable an endpoint. The field `quota_shares` of its hash has the enable epoch that the disabling
+-- begins, and then the id of each endpoint with its number of failures, all separated by spaces.
+function ErrorQuota.record_shares(endpoint, window)
+  local counts, words = {}, {decimal(endpoint.enable_epoch + 1)}
+  for _, failure in ipairs(call('ZRANGE', window, 0, -1)) do
+    local id = string.match(failure, FAILURE_ENDPOINT)
+    counts[id] = (counts[id] or 0) + 1
+  end
+  for id, count in pairs(counts) do words[#words + 1] = id .. ' ' .. count end
+  call('HSET', endpoint.key, 'quota_shares', table.concat(words, ' '))
+end
+
 -- Adds a failure to the window of the error quota. Returns whether the window now holds too many. When the count passes
 -- half of the quota, records a warning, at most one per window.
 function ErrorQuota.exceeds_quota(lane, request)
@@ -19,7 +31,10 @@ function ErrorQuota.exceeds_quota(lane, request)
   call('ZADD', owner.failures, request.ended_ms, failure)
   call('ZREMRANGEBYSCORE', owner.failures, '-inf', now - policy.quota_window_ms)
   local count = call('ZCARD', owner.failures)
-  if count > policy.quota_limit then return true end
+  if count > policy.quota_limit then
+    ErrorQuota.record_shares(endpoint, owner.failures)
+    return true
+  end
   if count == math.floor(policy.quota_limit / 2) + 1 then
     local warned_ms = tonumber(call('HGET', owner.key, 'warned_ms') or -policy.quota_window_ms)
     if warned_ms + policy.quota_window_ms <= now then
@@ -27,7 +42,7 @@ function ErrorQuota.exceeds_quota(lane, request)
       local owner_id = owner == endpoint and endpoint_id(endpoint) or workspace_id(owner)
       if not Outbox.is_suppressed(endpoint.workspace.partition, 1) then
         local id = 'warning-' .. owner_id .. '-' .. now_text
-        Outbox.record_notice(id, 'endpoint.warning', endpoint, '', 'quota', count, now_text)
+        Outbox.record_notice(id, 'endpoint.warning', endpoint, '', 'quota', count, now_text, 'quota')
       end
     end
   end

@@ -19,8 +19,10 @@ function Health.token_interval_us(health)
   return math.max(health.interval_us, of_start)
 end
 
--- Whether the fields of a gentle start hold a found pace. See `settings::found_pace`.
+-- Read and set the reason of the ramp. The record `health` says how it is stored.
 function Health.has_found_pace(health) return health.steady_until_ms > 0 and health.start_failures == 0 end
+
+function Health.set_found_pace(health) health.start_failures, health.steady_until_ms = 0, math.max(health.steady_until_ms, now) end
 
 function Health.save(endpoint)
   local health = endpoint.health

@@ -28,17 +28,19 @@ function Pace.speed_up(endpoint)
   end
 end
 
--- Interrupts the sending and halves the pace. A failure at the lowest pace is no sign of overload. `previous_us` was the time
--- between two tokens.
-function Pace.slow_down(endpoint, previous_us)
+-- Interrupts the sending, and halves a ramp that has had so many halvings. Returns their new number. A failure at the lowest
+-- pace is no sign of overload.
+function Pace.slow_down(endpoint, halvings)
   local health = endpoint.health
+  local previous_us = Health.token_interval_us(health)
   if health.start_pace > 1 then
-    local steady_ms = math.min(STEADY_MS * 2 ^ math.min(health.start_failures, 16), STEADY_MS_MAX)
     health.start_pace, health.start_delivered = math.floor(health.start_pace / 2), 0
-    health.steady_until_ms, health.start_failures = now + steady_ms, health.start_failures + 1
+    health.steady_until_ms = now + math.min(STEADY_MS * 2 ^ math.min(halvings, 16), STEADY_MS_MAX)
+    halvings = halvings + 1
   end
   Health.renew_tokens(endpoint, previous_us)
   health.taken_until_us = math.max(health.taken_until_us, (now + PAUSE_MS) * 1000)
+  return halvings
 end
 
 -- Records a failure that counts, which only concerns a gentle start.
@@ -46,25 +48,22 @@ function Pace.record_failure(endpoint)
   if endpoint.is_restricted == 0 then return end
   local health = Health.of(endpoint)
   if health.start_pace == 0 or Health.has_found_pace(health) then return end
-  Pace.slow_down(endpoint, Health.token_interval_us(health))
+  health.start_failures = Pace.slow_down(endpoint, health.start_failures)
   Health.save(endpoint)
 end
 
 -- Begins or halves a found pace that has had so many halvings. Returns their new number.
 function Pace.lower_found(endpoint, halvings)
   local health = endpoint.health
-  local previous_us = Health.token_interval_us(health)
-  health.start_failures = halvings
   if health.start_pace == 0 then
+    local previous_us = Health.token_interval_us(health)
     health.start_pace = 1
     Health.renew_tokens(endpoint, previous_us)
     health.taken_until_us = math.max(health.taken_until_us, now * 1000)
   else
-    Pace.slow_down(endpoint, previous_us)
+    halvings = Pace.slow_down(endpoint, halvings)
   end
-  halvings = health.start_failures
-  -- This is the state that `Health.has_found_pace` recognises.
-  health.start_failures, health.steady_until_ms = 0, math.max(health.steady_until_ms, now)
+  Health.set_found_pace(health)
   Health.save(endpoint)
   return halvings
 end

@@ -23,6 +23,11 @@ local function is_inactive(endpoint)
   return has_events
 end
 
+-- Whether an endpoint that is behind could lose events for that. All of its lanes must be loaded.
+local function can_be_behind(endpoint)
+  return policy.evict_behind == 1 and sum_backlog(endpoint.lanes) > 0 and may_send(endpoint) and not is_inactive(endpoint)
+end
+
 -- Returns when the oldest waiting event of an endpoint was received, or 0.
 local function oldest_event_ms(endpoint)
   local oldest = 0

@@ -1,6 +1,6 @@
 -- Warns the owner of an endpoint that its backlog fills up. The rules are those of `reporting::backlog_warnings`.
 --@include dropped/drop_warnings
---@constants FILLING_WARNING_PREFIX FULL_WARNING_PREFIX FULL_WARNING_DELAY_MS
+--@constants FULL_WARNING_DELAY_MS
 
 local function warn_of_filling(endpoint, events, bytes)
   local list = DroppedList.of(endpoint)
@@ -8,7 +8,7 @@ local function warn_of_filling(endpoint, events, bytes)
   local is_filling = events > 1 and (part * events >= policy.backlog_events or part * bytes >= policy.backlog_bytes)
   if is_filling and list.is_filling == 0 then
     list.is_filling = 1
-    DropWarnings.record(endpoint, FILLING_WARNING_PREFIX, 'behind', events)
+    DropWarnings.record(endpoint, 'filling', 'behind', events)
   elseif not is_filling and list.is_filling == 1 then
     list.is_filling = 0
     DroppedList.save(endpoint)
@@ -21,5 +21,5 @@ local function warn_of_being_full(endpoint)
   local list = DroppedList.of(endpoint)
   if list.full_warned_ms > 0 and list.full_epoch == endpoint.enable_epoch then return end
   list.full_epoch, list.full_warned_ms = endpoint.enable_epoch, now
-  DropWarnings.record(endpoint, FULL_WARNING_PREFIX, 'dropped', '', decimal(now + FULL_WARNING_DELAY_MS))
+  DropWarnings.record(endpoint, 'full', 'dropped', '', decimal(now + FULL_WARNING_DELAY_MS))
 end

@@ -43,7 +43,10 @@ impl RedisStore {
     pub(crate) async fn commit_group(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {
         // What happens to an endpoint depends on the order of its outcomes, so they stay in one call.
         let is_plain = |commit: &Commit| {
-            self.tries_fast_paths && commit.outcome == Outcome::Delivered && commit.row.batch.is_none()
+            self.tries_fast_paths
+                && commit.outcome == Outcome::Delivered
+                && commit.row.batch.is_none()
+                && !commit.is_swallowed()
         };
         let off_fast_path: Vec<&LaneId> = commits.iter().filter(|it| !is_plain(it)).map(|it| &it.lane).collect();
         let (others, plain): (Vec<usize>, Vec<usize>) = (0..commits.len())
@@ -126,7 +129,8 @@ impl RedisStore {
     /// Commits the outcomes at these positions, whatever they are.
     async fn commit_others(&self, commits: &[Commit], positions: Vec<usize>) -> Result<Committed> {
         let mut committed = Committed::new();
-        if !positions.iter().any(|position| matches!(commits[*position].outcome, Outcome::Failed(_))) {
+        let is_trouble = |commit: &Commit| matches!(commit.outcome, Outcome::Failed(_)) || commit.is_swallowed();
+        if !positions.iter().any(|position| is_trouble(&commits[*position])) {
             committed = self.commit_with(|outcomes| CommitSuccesses { outcomes }, commits, &positions).await?;
         }
         // That script leaves out deliveries to disabled endpoints, which enable them.
@@ -322,6 +326,7 @@ fn commit_arguments(commit: &Commit, policy: &Policy) -> CommitArguments {
         evidence: evidence as u8,
         retry_after_ms: commit.retry_after.map_or(0, millis),
         is_429: commit.pause_after_429().is_some().into(),
+        is_swallowed: commit.is_swallowed().into(),
         is_last_attempt: is_last_attempt.into(),
         holds: (commit.next == AfterFailure::Hold).into(),
         retry_delay_ms: millis(retry_delay),

@@ -1,11 +1,11 @@
--- Records the outcomes of attempts, of which at least one failed or was made to a disabled endpoint.
+-- Records the outcomes of attempts, of which at least one failed, was swallowed, or was made to a disabled endpoint.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled journal visits
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled troubled journal visits
 --@keys workspace key failures configs audit
 --@keys endpoint key log failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include lease/outcomes lease/failures
+--@include lease/outcomes lease/failures lease/swallowed health/troubled
 --@constants CONSEQUENCE_PREFIX
 
 local function consequence_of_try() return 'automatic_try' end
@@ -27,7 +27,16 @@ local function with_consequence(record_class, consequence_of)
   end
 end
 
-return Outcomes.commit_all({
+-- Extends the function of a class, so that it also records what staff and the owner have to know.
+local function with_trouble(record_class)
+  return function(lane, request)
+    if request.is_swallowed == 1 then record_swallowed(lane, request) end
+    if request.is_swallowed == 1 or request.outcome == OUTCOME_FAILED then Troubled.set(lane.endpoint, true) end
+    return record_class(lane, request)
+  end
+end
+
+local classes = {
   delivery = Successes.record_delivery,
   skip = Successes.record_skip,
   recovery = with_consequence(Failures.record_recovery, consequence_of_try),
@@ -36,4 +45,6 @@ return Outcomes.commit_all({
   late_failure = with_consequence(Failures.record_late_failure, consequence_of_failure),
   excused_failure = Failures.record_excused_failure,
   failure = with_consequence(Failures.record_failure, consequence_of_failure),
-})
+}
+for class, record_class in pairs(classes) do classes[class] = with_trouble(record_class) end
+return Outcomes.commit_all(classes)

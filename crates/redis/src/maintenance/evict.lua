@@ -5,10 +5,9 @@
 --@keys workspace key
 --@keys endpoint key log dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include dropped/limits memory_pressure/behind scripts/all_lanes
---@constants EVICTION_WARNING_PREFIX
+--@include dropped/limits scripts/all_lanes
 local endpoint = endpoints[1]
-local may_lose = args.only_borrowed or is_inactive(endpoint) or args.includes_behind and Behind.is_behind_or_postponed(endpoint)
+local may_lose = args.only_borrowed or is_inactive(endpoint) or args.is_behind and can_be_behind(endpoint)
 if not may_lose then return trim_reply{} end
 local list, events = DroppedList.of(endpoint), sum_backlog(endpoint.lanes)
 local limited = limited_lanes(endpoint)
@@ -24,6 +23,6 @@ end
 if sum_backlog(endpoint.lanes) < events then call('HDEL', endpoint.key, 'readings') end
 if list.gone > gone_before and DropWarnings.may_warn(list.eviction_warned_ms) then
   list.eviction_warned_ms = now
-  DropWarnings.record(endpoint, EVICTION_WARNING_PREFIX, 'dropped', '')
+  DropWarnings.record(endpoint, 'evicted', 'dropped', '')
 end
 return reply

@@ -2,13 +2,13 @@
 -- One bounded step. It also plans the next visit of each endpoint; see maintenance/visits.lua.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest oldest_enabled paced journal visits
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest oldest_enabled paced troubled journal visits
 --@keys workspace key failures
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
 --@include dropped/oldest dropped/discarding lanes/backlog lanes/backlog_warnings lanes/release health/endpoint_counts
 --@include memory_pressure/footprint maintenance/key_types maintenance/clock_steps maintenance/readings
---@include maintenance/step maintenance/retention maintenance/ended_lanes maintenance/delay_watch lanes/moves
+--@include maintenance/step maintenance/retention maintenance/ended_lanes maintenance/delay_watch lanes/moves health/troubled
 --@records certificate
 --@constants DROP_WARNING_INTERVAL_MS
 local Maintain = {}
@@ -87,7 +87,7 @@ function Maintain.warn_of_expiry(endpoint)
   end
   call('HSET', endpoint.key, 'warned_certificate', certificate)
   local id = 'certificate-' .. endpoint_id(endpoint) .. '-' .. expiry.fingerprint
-  Outbox.record_notice(id, 'endpoint.warning', endpoint, '', 'certificate', '', now_text)
+  Outbox.record_notice(id, 'endpoint.warning', endpoint, '', 'certificate', '', now_text, 'certificate')
   return true
 end
 
@@ -111,7 +111,11 @@ function Maintain.conclude(endpoint, events, bytes, oldest_ms)
   EndedLanes.delete(endpoint)
   warn_of_filling(endpoint, events, bytes)
   Readings.measure_progress(endpoint, events, oldest_ms)
-  DelayWatch.visit(endpoint, events, oldest_ms)
+  local watch, is_due = DelayWatch.update(endpoint, events, oldest_ms)
+  endpoint.is_late = is_due
+  if events > 0 and may_send(endpoint) then
+    plan(endpoint, math.max(oldest_ms + LATE_AFTER_MS, watch.looked_ms + DELAY_LOOK_MS))
+  end
   return Maintain.warn_of_expiry(endpoint)
 end
 
@@ -153,8 +157,7 @@ function Maintain.visit(endpoint)
   local events, bytes = sum_backlog(endpoint.lanes)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
-  local may_lose = is_inactive(endpoint) or Behind.is_behind_or_postponed(endpoint)
-  local evictable = may_lose and bytes + DroppedList.of(endpoint).bytes or 0
+  Troubled.set(endpoint, Troubled.is_troubled(endpoint, events))
   local paced = Maintain.is_paced(endpoint, events)
   local oldest_ms = oldest_event_ms(endpoint)
   Maintain.rank(endpoint, events, oldest_ms, paced)
@@ -171,7 +174,8 @@ function Maintain.visit(endpoint)
   return visited_reply{
     is_move_due = is_move_due,
     has_stalled_discard = discard and math.abs(now - discard.step_ms) >= DISCARD_STALLED_MS,
-    oldest_ms = oldest_ms, may_send = may_send(endpoint), evictable_bytes = evictable, is_paced = paced, is_warned = is_warned,
+    oldest_ms = oldest_ms, may_send = may_send(endpoint), is_paced = paced, is_warned = is_warned, is_late = endpoint.is_late,
+    is_inactive = is_inactive(endpoint), stored_bytes = bytes + DroppedList.of(endpoint).bytes,
     overflowed = Maintain.take_overflowed(endpoint),
     footprint = Footprint.of(endpoint), is_entitled = is_entitled(endpoint.workspace),
   }

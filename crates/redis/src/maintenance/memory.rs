@@ -1,9 +1,11 @@
 //! The memory of the primaries: how much they use, what for, and the limit of those that do not show one.
 
+use crate::maintenance::scripts::BacklogReply;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use recadero_core::ids::Partition;
+use recadero_core::memory_pressure::behind::{Backlog, Delivery};
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero_core::memory_pressure::usage_permille;
 use recadero_core::store::append::MemoryUsage;
@@ -116,8 +118,28 @@ fn answered<T>(results: Vec<Result<T>>) -> Result<Vec<T>> {
 
 impl From<FootprintReply> for Footprint {
     fn from(reply: FootprintReply) -> Self {
-        let FootprintReply { waiting, dropped, history, spare_deliveries, spare_failures, evictable, behind } = reply;
+        let behind = if reply.is_behind_or_postponed() { reply.unleased } else { 0 };
+        let FootprintReply { waiting, dropped, history, spare_deliveries, spare_failures, evictable, .. } = reply;
         Self { waiting, dropped, history, ids: 0, spare_deliveries, spare_failures, evictable, behind }
+    }
+}
+
+impl FootprintReply {
+    pub(super) fn is_behind_or_postponed(&self) -> bool {
+        self.backlog.as_ref().is_some_and(BacklogReply::is_behind_or_postponed)
+    }
+}
+
+impl BacklogReply {
+    pub(super) fn is_behind(&self) -> bool {
+        let Self { events, longest_lane, in_failing_lanes, interval_us, .. } = *self;
+        let deliveries = self.deliveries.iter().map(|it| Delivery { duration_ms: it.duration_ms, events: it.events });
+        Backlog { events, longest_lane, in_failing_lanes, interval_us, deliveries: deliveries.collect() }.is_behind()
+    }
+
+    /// Whether the endpoint can lose events when the intake is about to stop, although it is not inactive.
+    pub(super) fn is_behind_or_postponed(&self) -> bool {
+        self.is_postponed || self.is_behind()
     }
 }
 

@@ -78,8 +78,8 @@ declare_scripts! {
         /// The maximum number of events to drop, and the number of bytes to free.
         limit: usize,
         bytes: u64,
-        /// Whether the endpoint may be behind. Otherwise it must be inactive.
-        includes_behind: bool,
+        /// Whether the endpoint was just found to be behind. Otherwise it must be inactive.
+        is_behind: bool,
         /// Whether only events beyond the plain limits go. The state of the endpoint does not matter then.
         only_borrowed: bool,
     } -> OnLanes<TrimReply>;
@@ -87,7 +87,17 @@ declare_scripts! {
     /// Returns zeros for an endpoint within the plain limits.
     MeasureBorrower = "measure_borrower" {} -> OnLanes<BorrowerReply>;
 
+    /// Returns zeros if the endpoint cannot be behind.
+    ReadBacklog = "read_backlog" {} -> OnLanes<BacklogReply>;
+
     /// Returns whether the owner was warned.
+    RecordDelay = "record_delay" {
+        /// Whether the endpoint's rate or receiver explains the delay, and whether that needs more than another hour.
+        is_own: bool,
+        is_lasting: bool,
+    } -> OnLanes<bool>;
+
+    /// For an endpoint that was just found to be behind. Returns whether the owner was warned.
     WarnBehind = "warn_behind" {} -> OnLanes<bool>;
 
     CutHistory = "cut_history" {
@@ -158,7 +168,11 @@ replies! {
         /// When its oldest event was received, or 0.
         oldest_ms: u64,
         may_send: bool,
-        evictable_bytes: u64,
+        is_inactive: bool,
+        /// The size of the bodies of its waiting and dropped events.
+        stored_bytes: u64,
+        /// Whether its late backlog is due for a look.
+        is_late: bool,
         /// Whether events wait because of its pace.
         is_paced: bool,
         /// Whether its owner was warned that its client certificate expires.
@@ -178,7 +192,25 @@ replies! {
         spare_deliveries: u64,
         spare_failures: u64,
         evictable: u64,
-        behind: u64,
+        /// What an eviction could free if the endpoint is behind, and what shows whether it is.
+        unleased: u64,
+        backlog: Option<BacklogReply>,
+    }
+
+    /// The fields of `behind::Backlog`.
+    struct BacklogReply {
+        events: u64,
+        longest_lane: u64,
+        in_failing_lanes: u64,
+        interval_us: u64,
+        deliveries: Vec<DeliveryReply>,
+        /// Whether an egress outage has lately postponed an event that is still the head of its lane.
+        is_postponed: bool,
+    }
+
+    struct DeliveryReply {
+        duration_ms: u64,
+        events: u64,
     }
 
     struct BorrowerReply {

@@ -22,11 +22,13 @@ local function forget_visits(partition, path)
     call('ZREM', set, path)
   end
   call('SREM', partition.paced, path)
+  redis.pcall('SREM', partition.troubled, path)
 end
 
--- The limits from which the times of visits follow. The text is stored, and each change of it has all visits planned again.
+-- The limits from which the times of visits follow, and the version of what a visit writes. The text is stored, and each change
+-- of it has all endpoints visited.
 local function planned_limits()
-  return policy.backlog_age_ms .. ' ' .. policy.dropped_retention_ms .. ' ' .. policy.log_age_ms .. ' 1'
+  return policy.backlog_age_ms .. ' ' .. policy.dropped_retention_ms .. ' ' .. policy.log_age_ms .. ' ' .. 1 + policy.has_reports
     .. ' ' .. policy.default_plan .. policy.entitled_plans .. ' ' .. policy.recovery_waits_ms
 end
 

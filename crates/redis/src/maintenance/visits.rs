@@ -180,6 +180,10 @@ impl RedisStore {
                 if state.is_entitled {
                     step.served_workspaces.insert(workspace.clone());
                 }
+                if state.is_late {
+                    last.late.push(path.clone());
+                }
+                let may_lose = state.is_inactive || state.footprint.is_behind_or_postponed();
                 let footprint = Footprint::from(state.footprint);
                 if footprint.total() > 0 {
                     let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
@@ -195,8 +199,8 @@ impl RedisStore {
                     last.oldest_enabled_ms = last.oldest_enabled_ms.max(age_ms);
                 }
                 last.paced_endpoints += u64::from(state.is_paced);
-                let bytes = state.evictable_bytes;
-                if bytes > 0 {
+                let bytes = state.stored_bytes;
+                if may_lose && bytes > 0 {
                     let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
                     last.eviction_candidates.push(EvictionCandidate { bytes, workspace, endpoint });
                 }
@@ -224,6 +228,7 @@ impl RedisStore {
         step.paced_endpoints += last.paced_endpoints;
         step.eviction_candidates.extend(last.eviction_candidates);
         step.memory.extend(last.memory);
+        step.late.extend(last.late);
         Ok(())
     }
 

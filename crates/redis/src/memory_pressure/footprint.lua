@@ -70,8 +70,8 @@ end
 function Footprint.of(endpoint)
   -- One sample is too few to decide who loses events: other endpoints may have delivered or lost the older ones, whose
   -- bodies then fall to this endpoint alone.
-  local inactive, behind = is_inactive(endpoint), Behind.is_behind_or_postponed(endpoint)
-  local samples_max = (inactive or behind) and SAMPLES_FOR_EVICTION or 1
+  local inactive, backlog = is_inactive(endpoint), Behind.backlog_of(endpoint)
+  local samples_max = (inactive or backlog) and SAMPLES_FOR_EVICTION or 1
   local waiting, unleased, payloads = 0, 0, 0
   for _, lane in ipairs(endpoint.lanes) do
     local each = Footprint.bytes_per_event(endpoint, lane.queue, lane.kept_events + lane.waiting_events, samples_max)
@@ -90,6 +90,6 @@ function Footprint.of(endpoint)
   return footprint_reply{
     waiting = waiting, dropped = dropped, history = payloads + summaries + recent + failures + drops,
     spare_deliveries = payloads + summaries + spare_recent, spare_failures = spare_failures + spare_drops,
-    evictable = inactive and unleased + dropped or 0, behind = behind and unleased + dropped or 0,
+    evictable = inactive and unleased + dropped or 0, unleased = unleased + dropped, backlog = backlog,
   }
 end

@@ -45,11 +45,12 @@ function Outbox.may_have_notice_url(workspace, channel)
   return redis.pcall('HEXISTS', workspace.key, RECIPIENTS_PREFIX .. channel) ~= 0
 end
 
--- Records a notice. If it is recorded already, it is sent again and keeps its place in the order.
-function Outbox.record_notice(id, kind, endpoint, event, reason, count, due_ms)
+-- Records a notice. If it is recorded already, it is sent again and keeps its place in the order. Only a warning has a
+-- cause.
+function Outbox.record_notice(id, kind, endpoint, event, reason, count, due_ms, cause)
   local partition = endpoint.workspace.partition
   local recorded = call('HGET', partition.notices, id)
-  local details = make_endpoint_notice(endpoint_id(endpoint), event, reason, count)
+  local details = make_endpoint_notice(endpoint_id(endpoint), event, reason, count, policy.has_reports == 1 and cause or '')
   local stored_kind = reason == 'behind' and BEHIND_WARNING_KIND or kind
   local number = Outbox.store_notice(id, stored_kind, endpoint.workspace, details, read_notice(recorded).number)
   if recorded then

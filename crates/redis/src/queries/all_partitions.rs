@@ -3,6 +3,7 @@
 //! They skip what is damaged, and the partitions of a Cluster's nodes that are down.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -11,7 +12,7 @@ use recadero_core::reporting::notice::Channel;
 use recadero_core::store::damage::{Omissions, Readable, StorePart};
 use recadero_core::store::maintenance::PartitionStats;
 use recadero_core::store::notice_addresses::NoticeAddress;
-use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
+use recadero_core::store::overview::{Attention, Overview};
 use recadero_core::store::records::{Config, UrlPart, Workspace};
 use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
@@ -22,8 +23,9 @@ use crate::RedisStore;
 use crate::append::id_digest;
 use crate::connection::reply::{array, bytes, corrupt, number, optional_string, string};
 use crate::encoding::stored_config;
-use crate::maintenance::split_path;
+use crate::maintenance::{EndpointPath, split_path};
 use crate::outbox::recipients_field;
+use crate::scripts::replies::Reply as _;
 
 /// An endpoint with the time by which it is sorted.
 type Ranked = (u64, (WorkspaceId, EndpointId));
@@ -103,25 +105,37 @@ impl RedisStore {
         let read_stats =
             |(target, hash)| scan.omissions.unless_failed(self.parse_partition_stats(hash), || partition_of(target));
         let stats: PartitionStats = targets.iter().zip(hashes).filter_map(read_stats).sum();
-        let endpoint_of_lane = |name: &str| {
-            let lane = LaneId::parse(name).ok_or_else(|| corrupt("the name of a lane"))?;
-            Ok((lane.workspace, lane.endpoint))
-        };
-        let disabled = scan.ranked("ZREVRANGE", "disabled", limit, split_path).await?;
-        let suspect = scan.ranked("ZRANGE", "due_suspect", SUSPECT_LANES_MAX, endpoint_of_lane).await?;
         // The ranks of `backlogs` are from the highest number, those of `oldest` from the earliest time.
-        let largest = scan.ranked("ZREVRANGE", "backlogs", limit, split_path).await?;
-        let oldest = scan.ranked("ZRANGE", "oldest", limit, split_path).await?;
+        let largest = scan.ranked("ZREVRANGE", "backlogs", Some(limit), split_path).await?;
+        let oldest = scan.ranked("ZRANGE", "oldest", Some(limit), split_path).await?;
         let reversed = |ranked: Vec<Ranked>| ranked.into_iter().map(|(rank, it)| (Reverse(rank), it)).collect();
         Ok(Overview {
             backlog_events: stats.backlog_events,
             endpoints: stats.endpoints,
-            disabled: Overview::first(reversed(disabled), limit),
-            suspect: Overview::first(suspect, limit),
             largest: Overview::first(reversed(largest), limit),
             oldest: Overview::first(oldest, limit),
             is_incomplete: scan.finish(())?.is_incomplete,
         })
+    }
+
+    pub(crate) async fn read_attention(&self) -> Result<Readable<Attention>> {
+        let scan = Scan::new(self);
+        let endpoint_of_lane = |name: &str| {
+            let lane = LaneId::parse(name).ok_or_else(|| corrupt("the name of a lane"))?;
+            Ok((lane.workspace, lane.endpoint))
+        };
+        let disabled = scan.ranked("ZRANGE", "disabled", None, split_path).await?;
+        let suspect = scan.ranked("ZRANGE", "due_suspect", None, endpoint_of_lane).await?;
+        let mut troubled: BTreeSet<_> = suspect.into_iter().map(|(_, endpoint)| endpoint).collect();
+        let targets = self.each_partition();
+        let sets = scan.send(&targets, partition_of, |commands, (partition, ())| {
+            commands.cmd("SMEMBERS").arg(self.keys.of_partition(*partition, "troubled"));
+        });
+        for (target, set) in targets.iter().zip(sets.await?) {
+            let paths = array(set).and_then(|set| set.into_iter().map(EndpointPath::read).collect::<Result<Vec<_>>>());
+            troubled.extend(scan.omissions.unless_failed(paths, || partition_of(target)).unwrap_or_default());
+        }
+        scan.finish(Attention { disabled, troubled })
     }
 
     pub(crate) async fn search_endpoints(
@@ -312,12 +326,13 @@ impl<'a> Scan<'a> {
         Ok(configs)
     }
 
-    /// Reads the first `count` members of a sorted set of each partition, with their scores.
-    async fn ranked(&self, command: &str, set: &str, count: usize, parse: ParseMember) -> Result<Vec<Ranked>> {
+    /// Reads the first `count` members of a sorted set of each partition, with their scores. Without a count, it reads all.
+    async fn ranked(&self, command: &str, set: &str, count: Option<usize>, parse: ParseMember) -> Result<Vec<Ranked>> {
         let targets = self.store.each_partition();
+        let last = count.map_or_else(|| "-1".to_owned(), |count| count.saturating_sub(1).to_string());
         let replies = self.send(&targets, partition_of, |commands, (partition, ())| {
             let key = self.store.keys.of_partition(*partition, set);
-            commands.cmd(command).arg(key).arg(0).arg(count.saturating_sub(1)).arg("WITHSCORES");
+            commands.cmd(command).arg(key).arg(0).arg(&last).arg("WITHSCORES");
         });
         let replies = replies.await?;
         let read = |(target, reply)| self.omissions.unless_failed(read_ranked(reply, parse), || partition_of(target));

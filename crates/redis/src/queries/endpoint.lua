@@ -5,7 +5,8 @@
 --@keys workspace key configs
 --@keys endpoint key log dropped_by_time
 --@keys lane queue
---@include lanes/backlog logs/attempts_log lanes/subscription
+--@include lanes/backlog logs/attempts_log lanes/subscription lease/retry
+--@constants TEST_ROWS
 -- Returns when the prober makes its next attempt, or 0 if there is none or its attempt is in progress.
 local function next_probe_ms(endpoint)
   if endpoint.is_restricted == 0 or Health.of(endpoint).is_probing == 0 then return 0 end
@@ -27,12 +28,35 @@ local function dropped_summary(endpoint)
   }
 end
 
+local function has_retrying_lane(endpoint)
+  for _, lane in ipairs(endpoint.lanes) do
+    if retry_number(lane) then return true end
+  end
+  return false
+end
+
+-- Returns the newest test that no attempt has followed, as the record `numbered_row`.
+local function last_test(endpoint)
+  local count = math.min(TEST_ROWS, policy.log_attempts)
+  local rows = count > 0 and call('LRANGE', endpoint.log, -count, -1) or {}
+  for i = #rows, 1, -1 do
+    if not is_skip_or_test(rows[i]) then return nil end
+    if string.find(rows[i], TEST_ROW) then
+      return decimal(number_in_log(endpoint, call('LLEN', endpoint.log) - #rows + i)) .. ' ' .. rows[i]
+    end
+  end
+end
+
 local function view(endpoint)
-  local fields = call('HMGET', endpoint.key, 'disabled_reason', 'disabled_ms', 'last_attempt', 'record', 'health')
-  local disabled_reason, disabled_ms, last_attempt, record, health = unpack(fields, 1, 5)
+  local fields = call('HMGET', endpoint.key, 'disabled_reason', 'disabled_ms', 'quota_shares', 'last_attempt', 'record', 'health',
+    'throttling', 'loss', 'swallowed')
+  local disabled_reason, disabled_ms, quota_shares, last_attempt, record, health, throttling, loss, swallowed = unpack(fields, 1, 9)
+  local newest = newest_attempt(endpoint)
   return endpoint_reply{
     config = config_of(endpoint), record = record, health = health, waiting_events = sum_backlog(endpoint.lanes),
-    disabled_reason = disabled_reason, disabled_ms = disabled_ms, last_attempt = newest_attempt(endpoint) or last_attempt,
+    disabled_reason = disabled_reason, disabled_ms = disabled_ms, quota_shares = quota_shares,
+    last_attempt = newest or last_attempt, last_test = not newest and last_test(endpoint),
+    throttling = throttling, loss = loss, swallowed = swallowed, has_retrying_lane = has_retrying_lane(endpoint),
     oldest_ms = oldest_event_ms(endpoint), next_probe_ms = next_probe_ms(endpoint), dropped = dropped_summary(endpoint),
   }
 end

@@ -4,19 +4,20 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key drops
---@keys lane
+--@keys lane queue
 --@include lanes/queue scripts/all_lanes
---@records readings drop
---@constants PROGRESS_AFTER_MS
+--@records drop
 local endpoint = endpoints[1]
-local readings = read_readings(call('HGET', endpoint.key, 'readings'))
-local waiting, longest_lane = sum_backlog(endpoint.lanes), 0
-for _, lane in ipairs(endpoint.lanes) do longest_lane = math.max(longest_lane, lane.waiting_events) end
+local longest_lane, newest_ms = 0, 0
+for _, lane in ipairs(endpoint.lanes) do
+  longest_lane = math.max(longest_lane, lane.waiting_events)
+  local newest = lane.waiting_events > 0 and waiting_metadata(lane, lane.waiting_events - 1)
+  if newest then newest_ms = math.max(newest_ms, read_metadata(newest).at_ms) end
+end
 local last_drop = call('LINDEX', endpoint.drops, -1)
 local drop = last_drop and read_drop(last_drop)
 return progress_reply{
-  is_full = drop and drop.dropped_ms > math.max(readings.older_ms, now - PROGRESS_AFTER_MS)
-    and string.find(drop.reason, '^backlog_') ~= nil,
-  earlier_ms = readings.older_ms, earlier_seq = readings.older_seq, earlier_waiting = readings.older_waiting,
-  now_ms = now_text, last_seq = endpoint.last_seq, waiting = waiting, longest_lane = longest_lane,
+  readings = call('HGET', endpoint.key, 'readings'),
+  now_ms = now_text, last_seq = endpoint.last_seq, waiting = sum_backlog(endpoint.lanes), longest_lane = longest_lane,
+  newest_ms = newest_ms, limit_drop_ms = drop and string.find(drop.reason, '^backlog_') and drop.dropped_ms or 0,
 }

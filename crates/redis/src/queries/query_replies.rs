@@ -1,118 +1,28 @@
 //! Reads what the scripts for queries return.
 
 use std::cmp::Reverse;
-use std::sync::Arc;
 
-use recadero_core::attempts::health::outage::{LastFailure, Trials};
-use recadero_core::attempts::health::{Health, LaneNumber, Probe};
 use recadero_core::ids::{EventId, EventType};
 use recadero_core::process::clock::HOUR_MS;
-use recadero_core::reporting::notice::{DisableReason, DropReason};
-use recadero_core::settings::pace::{GentleStart, Pace};
-use recadero_core::settings::policy::Policy;
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::Result;
 use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::queue_place::QueuePlace;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{
-    Attempt, Disabled, DroppedEvent, DroppedSummary, Endpoint, HourStats, STATS_HOURS,
-};
+use recadero_core::store::records::{Attempt, DroppedEvent, HourStats, STATS_HOURS};
 use recadero_core::store::retrying_lane::RetryingLane;
 
-use super::scripts::{AttemptsReply, DroppedReply, EndpointReply, HistoryReply, PlaceReply, RetryReply};
+use super::scripts::{AttemptsReply, DroppedReply, HistoryReply, PlaceReply, RetryReply};
 use crate::connection::reply::corrupt;
 use crate::encoding::record::Record;
-use crate::encoding::stored_config;
 use crate::lanes::event::StoredEvent;
 use crate::logs::log_row::LogRows;
 use crate::logs::packed_summary;
 use crate::queries::unknown_rows::Row;
+use crate::schema::HourRecord;
 use crate::schema::constants::RESENT_DROP_SUFFIX;
 use crate::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
 use crate::schema::texts::{DropText, DroppedEventText};
-use crate::schema::{EndpointRecord, HealthRecord, HourRecord};
-
-/// Reads the reply of `endpoint` for an endpoint that exists.
-pub(crate) fn read_endpoint(
-    rows: &LogRows<'_>,
-    reply: &EndpointReply,
-    is_paused: bool,
-    policy: &Policy,
-) -> Result<Endpoint> {
-    let known = |at_ms: u64| (at_ms > 0).then_some(at_ms);
-    let EndpointReply { dropped, last_attempt, .. } = reply;
-    let record = EndpointRecord::decode_stored(&reply.record).ok_or_else(|| corrupt("an endpoint"))?;
-    let disabled = if record.is_enabled == 1 {
-        None
-    } else {
-        // The endpoint stays in its list. As after `manual`, this release does not enable it by itself.
-        let reason = DisableReason::parse(&reply.disabled_reason).unwrap_or(DisableReason::Manual);
-        Some(Disabled { reason, at_ms: reply.disabled_ms })
-    };
-    let config = stored_config::decode(rows.encryption, rows.workspace, rows.endpoint, &reply.config)?;
-    let last_attempt = if last_attempt.is_empty() { None } else { rows.decode_numbered(last_attempt)?.1 };
-    Ok(Endpoint {
-        id: rows.endpoint.clone(),
-        dropped: DroppedSummary {
-            discarded: dropped.discarded,
-            gone: dropped.gone,
-            ..DroppedSummary::new(dropped.events, known(dropped.oldest_ms), policy.limits.dropped_retention)
-        },
-        on_exhausted: config.on_exhausted.unwrap_or(policy.on_exhausted),
-        config: Arc::unwrap_or_clone(config),
-        paused: is_paused,
-        disabled,
-        enable_epoch: record.enable_epoch,
-        health: read_health(&reply.health, record.counted_failures)?,
-        next_probe_ms: known(reply.next_probe_ms),
-        backlog_events: reply.waiting_events,
-        oldest_ms: known(reply.oldest_ms),
-        last_attempt,
-    })
-}
-
-fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
-    if record.is_empty() {
-        return Ok(Health { counted_failures, ..Health::default() });
-    }
-    let health = HealthRecord::decode_stored(record).ok_or_else(|| corrupt("the health of an endpoint"))?;
-    let trials =
-        Trials { witness: lane_number(&health.witness), not_before_ms: health.trial_ms, wait_ms: health.trial_wait_ms };
-    let probe = Probe {
-        lane: lane_number(&health.prober),
-        not_before_ms: health.not_before_ms,
-        trials: (health.trial_ms > 0).then_some(trials),
-    };
-    let last_failure = LastFailure {
-        at_ms: health.last_failure_ms,
-        awaits_delivery: health.awaits_delivery == 1,
-        charged: lane_number(&health.charged),
-    };
-    let start = GentleStart {
-        pace: health.start_pace,
-        delivered: health.start_delivered,
-        steady_until_ms: health.steady_until_ms,
-        failures: health.start_failures,
-    };
-    Ok(Health {
-        counted_failures,
-        probe: (health.is_probing == 1).then_some(probe),
-        last_failure: (health.last_failure_ms > 0).then_some(last_failure),
-        failed_recoveries: health.failed_recoveries,
-        pace: Pace {
-            interval_us: health.interval_us,
-            burst: health.burst,
-            taken_until_us: health.taken_until_us,
-            start: (start.pace > 0).then_some(start),
-        },
-    })
-}
-
-/// Reads `<generation>.<index>`.
-fn lane_number(id: &str) -> Option<LaneNumber> {
-    let (generation, index) = id.split_once('.')?;
-    Some((generation.parse().ok()?, index.parse().ok()?))
-}
 
 /// Reads a page of the attempts log, newest first.
 pub(crate) fn read_attempts(rows: &LogRows<'_>, reply: AttemptsReply, limit: usize) -> Result<Vec<Row<Attempt>>> {

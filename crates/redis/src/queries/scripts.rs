@@ -106,8 +106,16 @@ replies! {
         waiting_events: u64,
         disabled_reason: String,
         disabled_ms: u64,
-        /// The record `numbered_row`, or empty.
+        /// The field of this name; see `health/error_quota.lua`.
+        quota_shares: String,
+        /// Records `numbered_row`, or empty.
         last_attempt: String,
+        last_test: String,
+        /// The records of these names, or empty.
+        throttling: Vec<u8>,
+        loss: Vec<u8>,
+        swallowed: Vec<u8>,
+        has_retrying_lane: bool,
         /// When its oldest event was received, and when the prober's next attempt is due; or 0.
         oldest_ms: u64,
         next_probe_ms: u64,
@@ -161,16 +169,16 @@ replies! {
         events: u64,
     }
 
-    /// The fields of `Progress`. `earlier_ms` is 0 if there is no reading.
+    /// The fields of `Progress`. A time is 0 if there is none.
     struct ProgressReply {
-        earlier_ms: u64,
-        earlier_seq: u64,
-        earlier_waiting: u64,
+        /// The record `readings`, or empty.
+        readings: Vec<u8>,
         now_ms: u64,
         last_seq: u64,
         waiting: u64,
         longest_lane: u64,
-        is_full: bool,
+        newest_ms: u64,
+        limit_drop_ms: u64,
     }
 
     struct StatsReply {

@@ -101,6 +101,8 @@ record! {
         retry_after_ms: u64,
         /// 1 if the receiver has answered 429.
         is_429: u8,
+        /// 1 if a bot filter has answered, although the event counts as delivered.
+        is_swallowed: u8,
         is_last_attempt: u8,
         /// 1 if the event is held after its last attempt.
         holds: u8,

@@ -5,17 +5,16 @@ use recadero_core::attempts::health::outage::{CLOSE_MS, TRIAL_WAIT_MS, TRIAL_WAI
 use recadero_core::attempts::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
 use recadero_core::attempts::quota::TOKEN_FAILURE_INTERVAL_MS;
 use recadero_core::leases::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_MS};
-use recadero_core::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
+use recadero_core::memory_pressure::behind::BEHIND_ROWS;
 use recadero_core::memory_pressure::borrowing::{BORROW_FACTOR, SLACK_BYTES_MAX, SLACK_EVENTS_MAX, SLACK_PARTS};
 use recadero_core::memory_pressure::history::ROWS_FLOOR;
 use recadero_core::process::clock::{HOUR_MS, millis};
-use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
-use recadero_core::reporting::delay_warnings::{
-    DELAY_LOOK_MS, DELAY_LOOK_MS_MAX, DELAY_PERIOD_MS, DELAY_WARNING_PREFIX, LATE_AFTER_MS, LONG_DELAY_MS,
-};
+use recadero_core::reporting::backlog_warnings::FULL_WARNING_DELAY_MS;
+use recadero_core::reporting::delay_warnings::{DELAY_LOOK_MS, DELAY_LOOK_MS_MAX, LATE_AFTER_MS, LONG_DELAY_MS};
 use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
-use recadero_core::reporting::loss::{LOSS_PAUSE_MS, LOSS_WARNING_PREFIX};
-use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX, NoticeKind};
+use recadero_core::reporting::loss::LOSS_PAUSE_MS;
+use recadero_core::reporting::loss::SHOWN_FOR_MS;
+use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, PROGRESS_EVENTS_MIN, PROGRESS_PERIOD_MS};
 use recadero_core::settings::found_pace::{AFTER_PAUSE_MS, IDLE_MS_MAX, THROTTLING_WINDOW_MS};
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
@@ -25,6 +24,7 @@ use recadero_core::store::journal::{ERASURES_BYTES_MAX, ERASURES_REFUSED_MS_MAX,
 use recadero_core::store::lease::POSTPONEMENT_MAX;
 use recadero_core::store::moves::MOVE_STEP_BYTES;
 use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, NOTICE_LEASE, NOTICE_PAUSE_MAX, OUTBOX_ENTRIES_SUPPRESS};
+use recadero_core::store::records::TEST_ROWS;
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use recadero_core::store::restore::RESTORE_STEP_BYTES;
 
@@ -162,28 +162,23 @@ fn rules() -> Vec<(&'static str, String)> {
         ("AUDIT_ENTRIES_MAX", AUDIT_ENTRIES_MAX.to_string()),
         ("AUDIT_NUMBERS_PER_MS", AUDIT_NUMBERS_PER_MS.to_string()),
         ("AUDIT_READS_MAX", AUDIT_READS_MAX.to_string()),
-        ("BEHIND_AFTER_US", BEHIND_AFTER_US.to_string()),
         ("BEHIND_ROWS", BEHIND_ROWS.to_string()),
         ("SLACK_PARTS", SLACK_PARTS.to_string()),
         ("SLACK_EVENTS_MAX", SLACK_EVENTS_MAX.to_string()),
         ("SLACK_BYTES_MAX", SLACK_BYTES_MAX.to_string()),
         ("BORROW_FACTOR", BORROW_FACTOR.to_string()),
         ("BEHIND_WARNING_KIND", lua_string(BEHIND_WARNING_KIND)),
-        ("FILLING_WARNING_PREFIX", lua_string(FILLING_WARNING_PREFIX)),
         ("FULL_WARNING_DELAY_MS", FULL_WARNING_DELAY_MS.to_string()),
-        ("FULL_WARNING_PREFIX", lua_string(FULL_WARNING_PREFIX)),
-        ("DELAY_WARNING_PREFIX", lua_string(DELAY_WARNING_PREFIX)),
+        ("SHOWN_FOR_MS", SHOWN_FOR_MS.to_string()),
+        ("TEST_ROWS", TEST_ROWS.to_string()),
         ("LATE_AFTER_MS", LATE_AFTER_MS.to_string()),
         ("DELAY_LOOK_MS", DELAY_LOOK_MS.to_string()),
         ("DELAY_LOOK_MS_MAX", DELAY_LOOK_MS_MAX.to_string()),
-        ("DELAY_PERIOD_MS", DELAY_PERIOD_MS.to_string()),
         ("LONG_DELAY_MS", LONG_DELAY_MS.to_string()),
         ("PROGRESS_AFTER_MS", PROGRESS_AFTER_MS.to_string()),
         ("PROGRESS_EVENTS_MIN", PROGRESS_EVENTS_MIN.to_string()),
         ("PROGRESS_PERIOD_MS", PROGRESS_PERIOD_MS.to_string()),
         ("LOSS_PAUSE_MS", LOSS_PAUSE_MS.to_string()),
-        ("LOSS_WARNING_PREFIX", lua_string(LOSS_WARNING_PREFIX)),
-        ("EVICTION_WARNING_PREFIX", lua_string(EVICTION_WARNING_PREFIX)),
         ("CEILING_MS", CEILING_MS.to_string()),
         ("CLOSE_MS", CLOSE_MS.to_string()),
         ("CLOCK_TOLERANCE_MS", CLOCK_TOLERANCE_MS.to_string()),

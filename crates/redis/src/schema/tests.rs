@@ -147,7 +147,7 @@ fn stored_format_of_text_records() {
         (NoticeText { number: "01", kind: "k", at_ms: 2, workspace: "w", details: "d" }.text(), "01\nk\n2\nw\nd"),
         (OutboxMemberText { number: "01", id: "i", channel: "c" }.text(), "01 i c"),
         (ResentCopyText { seq: 1, lane_id: "2.3" }.text(), "1 2.3"),
-        (EndpointNoticeText { endpoint: "e", event: "i", reason: "r", count: "" }.text(), "e\ni\nr\n"),
+        (EndpointNoticeText { endpoint: "e", event: "i", reason: "r", count: "", cause: None }.text(), "e\ni\nr\n"),
         (GenerationListText { version: "1", generations: "g" }.text(), "1 g"),
         (GenerationText { number: 1, lanes: 2, first_seq: 3, busy: 4 }.text(), "1:2:3:4"),
         (EndedGenerationText { number: 1, lanes: 2, ended_ms: 3 }.text(), "1:2:3"),
@@ -168,8 +168,8 @@ fn stored_format_of_the_keys_that_scripts_request() {
     assert_eq!(
         names(PARTITION_KEYS),
         "key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4 ids_0 ids_1 ids_2 ids_3 \
-         ids_4 outbox notices workspaces disabled backlogs oldest oldest_enabled paced visits releasing replaying \
-         borrowers purging journal erasures deferred_gaps durability"
+         ids_4 outbox notices workspaces disabled troubled backlogs oldest oldest_enabled paced visits releasing \
+         replaying borrowers purging journal erasures deferred_gaps durability"
     );
     assert_eq!(names(PARTITION_KEYS).matches("seen_").count(), SEEN_SETS as usize);
     assert_eq!(names(WORKSPACE_KEYS), "key configs failures audit audit_reads");

@@ -149,6 +149,8 @@ text_record! {
         event: &'a str,
         reason: &'a str,
         count: &'a str,
+        /// The cause of a warning that was recorded in `FORMAT_REPORTS` or later.
+        cause: Option<&'a str>,
     }
 }
 

@@ -1,6 +1,9 @@
 //! The texts of a webhook's first page.
 
+use recadero_core::report::blame::Standing;
+
 use crate::Locale::{En, Es};
+use crate::Text;
 
 texts! {
     /// The state of a webhook in one sentence, and what to do next.
@@ -26,6 +29,21 @@ texts! {
             es: format!("Los eventos se están entregando: {waiting} aún en espera"),
         }
         behind { en: "Events are not delivered fast enough", es: "Los eventos no se entregan lo bastante rápido" }
+        limited { en: "Your server limits how fast we can send", es: "Tu servidor limita el ritmo de los envíos" }
+        /// Follows it if the settings have changed since the last 429.
+        limited_changed {
+            en: "The settings have changed since. The next attempts show whether that helps.",
+            es: "Los ajustes han cambiado desde entonces. Los próximos intentos mostrarán si ha servido.",
+        }
+        /// With the first and the last time at which such an event was received.
+        swallowed_events(since: &str, until: &str) {
+            en: format!("A bot filter answered in place of your application to events from {since} to {until}. They count \
+                         as delivered, but probably did not arrive. A resend also repeats any of that time that did."),
+            es: format!("Un filtro de bots respondió en lugar de tu aplicación a eventos de entre {since} y {until}. \
+                         Cuentan como entregados, pero es probable que no llegaran. Al reenviarlos, también se repiten \
+                         los de ese periodo que sí llegaron."),
+        }
+        resend_swallowed { en: "Resend the events that did not arrive", es: "Reenviar los eventos que no llegaron" }
         /// The webhook works, but has dropped events.
         missing(dropped: u64) {
             en: format!("Your server is missing {}", En.events(dropped)),
@@ -155,6 +173,7 @@ texts! {
         go_on { en: "Continue the repair", es: "Continuar la reparación" }
         change_url { en: "Change URL", es: "Cambiar URL" }
         set_rate { en: "Set a maximum rate", es: "Fijar un ritmo máximo" }
+        lower_rate { en: "Lower the maximum rate", es: "Bajar el ritmo máximo" }
         passed { en: "The test has passed, so this seems to be solved.", es: "La prueba ha funcionado, así que parece resuelto." }
         changed {
             en: "The settings have changed since the last failure. Test whether that has helped.",
@@ -198,9 +217,28 @@ texts! {
             en: format!("{name} had {failures} of the failures, and this webhook only {own}. They share one error quota."),
             es: format!("{name} tuvo {failures} de los fallos y este webhook solo {own}. Comparten la cuota de errores."),
         }
-        sibling_next {
-            en: "This webhook may well work. Repair or disable the other one too, or this can happen again.",
-            es: "Es posible que este webhook funcione bien. Repara o deshabilita también el otro para que no se repita.",
+        /// Stands for the name of that webhook, if it was deleted.
+        deleted_sibling { en: "A webhook that was deleted since", es: "Un webhook ya eliminado" }
+        sibling_next(standing: Standing) -> Text {
+            match standing {
+                Standing::Failing => {
+                    en: "This webhook may well work. Repair or disable the other one too, or this can happen again.",
+                    es: "Es posible que este webhook funcione bien. Repara o deshabilita también el otro para que no se \
+                         repita.",
+                }
+                Standing::Repaired => {
+                    en: "This webhook may well work, and the other one works again.",
+                    es: "Es posible que este webhook funcione bien, y el otro vuelve a funcionar.",
+                }
+                Standing::Disabled => {
+                    en: "This webhook may well work. The other one is disabled, so it causes no more failures.",
+                    es: "Es posible que este webhook funcione bien. El otro está deshabilitado, así que ya no causa fallos.",
+                }
+                Standing::Deleted => {
+                    en: "This webhook may well work, and the other one causes no more failures.",
+                    es: "Es posible que este webhook funcione bien, y el otro ya no causa fallos.",
+                }
+            }
         }
         open(name: &str) { en: format!("Open {name}"), es: format!("Abrir {name}") }
         allow_addresses {

@@ -72,12 +72,6 @@ texts! {
             es: format!("Tu servidor respondió 429, así que limitamos las solicitudes a {pace} por segundo. De vez en \
                          cuando probamos una velocidad mayor."),
         }
-        needs_rate {
-            en: "We do not go below one request per second by ourselves. If your server allows fewer, limit the rate in \
-                 the webhook's settings.",
-            es: "No bajamos automáticamente de una solicitud por segundo. Si tu servidor admite menos, limita la \
-                 velocidad en la configuración del webhook.",
-        }
         backlog_time(time: &str) {
             en: format!("At this rate, the queued events take {time}."),
             es: format!("A este ritmo, los eventos en cola tardarán {time}."),
@@ -95,8 +89,8 @@ texts! {
             es: "La cola ha alcanzado un límite, así que se están descartando sus eventos más antiguos.",
         }
         stays_behind {
-            en: "At the current speed, this webhook will never catch up.",
-            es: "A la velocidad actual, este webhook nunca se pondrá al día.",
+            en: "Events keep arriving faster than they are delivered, so this webhook does not catch up.",
+            es: "Siguen llegando eventos más rápido de lo que se entregan, así que este webhook no se pone al día.",
         }
         overloaded {
             en: "More events arrive than the maximum rate allows.",

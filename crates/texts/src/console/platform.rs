@@ -46,7 +46,12 @@ texts! {
         disabled { en: "Disabled", es: "Deshabilitados" }
         paused { en: "Paused", es: "En pausa" }
         disabled_list { en: "Disabled (most recent first)", es: "Deshabilitados (los más recientes primero)" }
-        failing_list { en: "Failing (next retry first)", es: "Con fallos (próximo reintento primero)" }
+        failing_list { en: "Failing webhooks", es: "Webhooks con fallos" }
+        missing { en: "Events missing", es: "Faltan eventos" }
+        missing_list { en: "Working, but missing events", es: "Funcionan, pero les faltan eventos" }
+        none_missing { en: "No working webhook misses events", es: "A ningún webhook operativo le faltan eventos" }
+        all_hosts { en: "All hosts", es: "Todos los hosts" }
+        host { en: "Host", es: "Host" }
         workspaces_list { en: "Affected workspaces", es: "Espacios de trabajo afectados" }
         ignored_list { en: "Ignored event types", es: "Tipos de evento ignorados" }
         ignored_hint {
@@ -89,10 +94,6 @@ texts! {
         all_well { en: "All webhooks are working.", es: "Todos los webhooks funcionan." }
         none_failing { en: "No failing webhooks", es: "Ningún webhook con fallos" }
         none_disabled { en: "No disabled webhooks", es: "Ningún webhook deshabilitado" }
-        list_limit(limit: usize) {
-            en: format!("Each list shows up to {limit} webhooks. Causes and hosts are counted among those."),
-            es: format!("Cada lista muestra hasta {limit} webhooks. Solo estos se cuentan por causa y por host."),
-        }
         cause { en: "Cause", es: "Causa" }
         last_attempt { en: "Last failure", es: "Último fallo" }
         /// In front of the time of the first failure after the last delivery.

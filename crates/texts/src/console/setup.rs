@@ -95,8 +95,6 @@ texts! {
 
     /// Events that conditions have excluded in the last 24 hours.
     Exclusions {
-        /// The state of a webhook whose conditions have excluded all events, and its headline.
-        state { en: "Check conditions", es: "Revisar condiciones" }
         title { en: "No event meets the conditions", es: "Ningún evento cumple las condiciones" }
         /// How many were excluded, and how many were checked.
         some(excluded: u64, total: u64) {

@@ -1,6 +1,6 @@
 //! The texts about the remedies for a webhook that is behind.
 
-use recadero_core::reporting::remedies::Remedy;
+use recadero_core::report::remedies::Remedy;
 
 use crate::{Text, count};
 

@@ -1,5 +1,7 @@
 //! The texts about a webhook: its state, its settings, and what is asked before it changes.
 
+use crate::Text;
+use recadero_core::report::state::StateName;
 use recadero_core::settings::success::SuccessRule;
 
 use crate::Locale::En;
@@ -8,20 +10,34 @@ use crate::{count, plan_names};
 texts! {
     /// States of a webhook, and their causes.
     State {
-        new { en: "New", es: "Nuevo" }
-        healthy { en: "Healthy", es: "Operativo" }
-        behind { en: "Behind", es: "Atrasado" }
-        dropped { en: "Events missing", es: "Faltan eventos" }
-        postponed { en: "Delayed", es: "Con retraso" }
-        retrying { en: "Retrying", es: "Reintentando" }
-        failing { en: "Failing", es: "Con fallos" }
-        disabled_automatically { en: "Disabled automatically", es: "Deshabilitado automáticamente" }
-        disabled_manually { en: "Disabled manually", es: "Deshabilitado manualmente" }
-        unverified { en: "Waiting for verification", es: "Pendiente de verificación" }
-        paused { en: "Paused", es: "En pausa" }
+        label(state: StateName) -> Text {
+            match state {
+                StateName::New => { en: "New", es: "Nuevo" }
+                StateName::Healthy => { en: "Healthy", es: "Operativo" }
+                StateName::Behind => { en: "Behind", es: "Atrasado" }
+                StateName::Limited => { en: "Rate limited", es: "Ritmo limitado" }
+                StateName::Dropped => { en: "Events missing", es: "Faltan eventos" }
+                StateName::Excluding => { en: "Check conditions", es: "Revisar condiciones" }
+                StateName::Postponed => { en: "Delayed", es: "Con retraso" }
+                StateName::Retrying => { en: "Retrying", es: "Reintentando" }
+                StateName::Failing => { en: "Failing", es: "Con fallos" }
+                StateName::DisabledAutomatically => { en: "Disabled automatically", es: "Deshabilitado automáticamente" }
+                StateName::DisabledManually => { en: "Disabled manually", es: "Deshabilitado manualmente" }
+                StateName::Unverified => { en: "Waiting for verification", es: "Pendiente de verificación" }
+                StateName::Paused => { en: "Paused", es: "En pausa" }
+            }
+        }
         no_attempts { en: "No events yet", es: "Aún sin eventos" }
         by_quota { en: "Too many failures", es: "Demasiados fallos" }
+        by_sibling { en: "Failures of another webhook", es: "Fallos de otro webhook" }
+        /// The same with the name of that webhook.
+        by_named_sibling(name: &str) { en: format!("Failures of {name}"), es: format!("Fallos de {name}") }
+        by_interception { en: "Events probably do not arrive", es: "Es probable que los eventos no lleguen" }
+        by_chat_limit { en: "More events than the channel takes", es: "Más eventos de los que admite el canal" }
+        by_rate { en: "Its maximum rate", es: "Su ritmo máximo" }
+        by_slow_receiver { en: "Slow responses", es: "Respuestas lentas" }
         by_platform { en: "A problem on the platform's side", es: "Un problema de la plataforma" }
+        by_429 { en: "HTTP 429", es: "HTTP 429" }
         by_gone { en: "HTTP 410 Gone", es: "HTTP 410 Gone" }
         by_event { en: "An event failed every attempt", es: "Un evento agotó sus intentos" }
         not_in_plan { en: "Webhooks are not in your plan", es: "Tu plan no incluye webhooks" }

@@ -17,6 +17,11 @@ texts! {
             es: "Comprueba que el evento haya llegado. Si es así, configura este webhook para que {status} cuente como \
                  entregado.",
         }
+        /// What to do about 429s, if the endpoint has a rate.
+        lower_rate {
+            en: "Lower the webhook's maximum rate, or raise the limit of the receiving application.",
+            es: "Baja el ritmo máximo del webhook o aumenta el límite de la aplicación que recibe los eventos.",
+        }
         /// Follows the advice on a timeout, if the endpoint has several lanes.
         fewer_lanes {
             en: "If it cannot take so many requests at once, lower Simultaneous deliveries in the advanced settings.",
@@ -555,12 +560,60 @@ texts! {
                     en: [
                         "Your server answered 429: it gets more requests than it allows.",
                         "Events probably arrive faster than its rate limit permits, or its allowance is used up.",
-                        "Limit the rate in the webhook's settings, or raise the limit of the receiving application.",
+                        "Set the webhook's maximum rate to the limit of the receiving application, or raise that limit.",
                     ],
                     es: [
                         "Tu servidor respondió 429: recibe más solicitudes de las que admite.",
                         "Es probable que los eventos lleguen más rápido de lo que permite, o que su cupo se haya agotado.",
-                        "Limita la velocidad en la configuración del webhook o aumenta el límite de la aplicación que los recibe.",
+                        "Ajusta el ritmo máximo del webhook al límite de la aplicación que los recibe o aumenta ese límite.",
+                    ],
+                }
+                Cause::SharedQuota => {
+                    en: [
+                        "Another webhook had most of the failures that disabled this one.",
+                        "The webhooks of a workspace share one error quota.",
+                        "Test this webhook, and enable it.",
+                    ],
+                    es: [
+                        "Otro webhook tuvo la mayoría de los fallos que deshabilitaron este.",
+                        "Los webhooks de un espacio de trabajo comparten la cuota de errores.",
+                        "Prueba este webhook y habilítalo.",
+                    ],
+                }
+                Cause::ChatLimit => {
+                    en: [
+                        "The channel gets more events than we can post.",
+                        "Chat services limit how fast messages are posted.",
+                        "Select fewer event types, or add a condition.",
+                    ],
+                    es: [
+                        "El canal recibe más eventos de los que podemos publicar.",
+                        "Los servicios de chat limitan el ritmo de los mensajes.",
+                        "Selecciona menos tipos de evento o añade una condición.",
+                    ],
+                }
+                Cause::OwnRate => {
+                    en: [
+                        "Events wait for the webhook's maximum rate.",
+                        "More have arrived than that rate lets through.",
+                        "Raise the rate if the receiver can take more, or select fewer events.",
+                    ],
+                    es: [
+                        "Los eventos esperan por el ritmo máximo del webhook.",
+                        "Han llegado más de los que ese ritmo deja pasar.",
+                        "Sube el ritmo si el destino admite más o selecciona menos eventos.",
+                    ],
+                }
+                Cause::SlowReceiver => {
+                    en: [
+                        "Events wait for your server to answer earlier ones.",
+                        "More have arrived than it handles one after another.",
+                        "Allow simultaneous deliveries, turn on batches, or select fewer events.",
+                    ],
+                    es: [
+                        "Los eventos esperan a que tu servidor responda a los anteriores.",
+                        "Han llegado más de los que atiende uno tras otro.",
+                        "Permite envíos simultáneos, activa los lotes o selecciona menos eventos.",
                     ],
                 }
                 Cause::ServerError => {

@@ -1,9 +1,6 @@
 //! What an e-mail is about.
 
-use recadero_core::reporting::backlog_warnings::FILLING_WARNING_PREFIX;
-use recadero_core::reporting::delay_warnings::DELAY_WARNING_PREFIX;
-use recadero_core::reporting::loss::LOSS_WARNING_PREFIX;
-use recadero_core::reporting::notice::{DisableReason, Notice, NoticeKind, WarningReason};
+use recadero_core::reporting::notice::{DisableReason, Notice, NoticeKind, WarningCause};
 
 /// The kind of a notice together with its reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,27 +31,34 @@ pub enum Occasion {
     Filling,
     /// The endpoint has lost events to memory pressure, or to its own limits.
     Evicted,
+    /// A bot filter has answered 200 in place of the receiver.
+    Swallowed,
 }
 
 impl Occasion {
     /// The occasion of a notice.
     pub fn of(notice: &Notice) -> Self {
-        let warns_of = |reason: WarningReason| notice.reason == reason.as_str();
-        match (notice.kind, DisableReason::parse(&notice.reason)) {
-            (NoticeKind::Enabled, _) => Self::Recovered,
-            (NoticeKind::Warning, _) if warns_of(WarningReason::Certificate) => Self::Certificate,
-            (NoticeKind::Warning, _) if notice.id.starts_with(FILLING_WARNING_PREFIX) => Self::Filling,
-            (NoticeKind::Warning, _) if notice.id.starts_with(DELAY_WARNING_PREFIX) => Self::Delayed,
-            (NoticeKind::Warning, _) if warns_of(WarningReason::Behind) => Self::Behind,
-            (NoticeKind::Warning, _) if notice.is_about_eviction() => Self::Evicted,
-            (NoticeKind::Warning, _) if notice.id.starts_with(LOSS_WARNING_PREFIX) => Self::Evicted,
-            (NoticeKind::Warning, _) if warns_of(WarningReason::Dropped) => Self::Dropping,
-            (NoticeKind::Warning, _) if warns_of(WarningReason::Expiring) => Self::Expiring,
-            (NoticeKind::Warning, _) => Self::QuotaWarning,
+        match (notice.cause, DisableReason::parse(&notice.reason)) {
+            (Some(cause), _) => Self::of_warning(cause),
+            _ if notice.kind == NoticeKind::Enabled => Self::Recovered,
             (_, Some(DisableReason::Exhausted)) => Self::Exhausted,
             (_, Some(DisableReason::Gone)) => Self::Gone,
             (_, Some(DisableReason::Manual)) => Self::Manual,
             _ => Self::Quota,
+        }
+    }
+
+    fn of_warning(cause: WarningCause) -> Self {
+        match cause {
+            WarningCause::Quota => Self::QuotaWarning,
+            WarningCause::Certificate => Self::Certificate,
+            WarningCause::Drops | WarningCause::Full => Self::Dropping,
+            WarningCause::Lost | WarningCause::Evicted => Self::Evicted,
+            WarningCause::Swallowed => Self::Swallowed,
+            WarningCause::Expiring => Self::Expiring,
+            WarningCause::Delayed => Self::Delayed,
+            WarningCause::Filling => Self::Filling,
+            WarningCause::Behind => Self::Behind,
         }
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
-use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
+use recadero_core::reporting::notice::{Channel, Notice, NoticeKind, WarningCause};
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::Workspace;
@@ -42,11 +42,12 @@ async fn email(service: &InProcessService, workspace: &WorkspaceId, endpoint: &E
         endpoint: endpoint.clone(),
         event: None,
         reason: "quota".to_owned(),
+        cause: None,
         count: None,
         audit: None,
     };
     let (store, policy) = (Arc::new(service.store.clone()), Arc::new(service.policy.clone()));
-    EmailWriter { store, policy, public_url: None, platform: "Chatly".to_owned() }
+    EmailWriter { clock: service.clock.clone(), store, policy, public_url: None, platform: "Chatly".to_owned() }
         .write(&notice)
         .await
         .unwrap()
@@ -123,11 +124,13 @@ async fn a_channel_that_is_hours_behind_gets_a_short_e_mail_with_the_remedy_that
             endpoint,
             event: None,
             reason: "behind".to_owned(),
+            cause: body["cause"].as_str().and_then(WarningCause::parse),
             count: body["count"].as_u64(),
             audit: None,
         };
 
         let writer = EmailWriter {
+            clock: service.clock.clone(),
             store: Arc::new(service.store.clone()),
             policy: Arc::new(service.policy.clone()),
             public_url: Some("https://hooks.example".parse().unwrap()),

@@ -242,7 +242,8 @@ async fn an_endpoint_with_an_unverified_url_gets_no_events_until_it_is_enabled(o
     assert!(matches!(fixture.claim(&lane("ep_a")).await, Claim::Held));
     put(&endpoint_config(2, 1)).await;
     assert_eq!(fixture.endpoint("ep_a").await.disabled, disabled, "a verified URL does not enable it yet");
-    assert_eq!(fixture.store.overview(1).await.expect("overview").disabled, [(ws("w"), ep("ep_a"))]);
+    let disabled = fixture.store.attention().await.expect("attention").found.disabled;
+    assert_eq!(disabled.into_iter().map(|(_, path)| path).collect::<Vec<_>>(), [(ws("w"), ep("ep_a"))]);
     fixture.enable("ep_a").await;
     assert_eq!(fixture.deliver_all().await, ["1"]);
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::memory_pressure::report::Footprint;
+use recadero_core::reporting::notice::WarningCause;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
@@ -65,7 +66,7 @@ async fn warn(fixture: &StoreFixture) -> bool {
 async fn warnings(fixture: &StoreFixture) -> Vec<(String, bool)> {
     let notices = fixture.settle_notices().await.into_iter();
     let warnings = notices.filter(|it| it.channel == Channel::Mail && it.notice.kind == NoticeKind::Warning);
-    warnings.map(|it| (it.notice.reason.clone(), it.notice.is_about_eviction())).collect()
+    warnings.map(|it| (it.notice.reason.clone(), it.notice.cause == Some(WarningCause::Evicted))).collect()
 }
 
 async fn an_endpoint_is_behind_if_its_rate_needs_more_than_a_minute(open: &Open) {

@@ -3,6 +3,8 @@
 use std::ops::Range;
 
 use recadero_core::memory_pressure::borrowing::Borrower;
+use recadero_core::report::delay::CatchUp;
+use recadero_core::reporting::notice::WarningCause;
 use recadero_core::settings::policy::{Limits, Policy};
 use recadero_core::store::restore::restore;
 
@@ -64,7 +66,7 @@ async fn only_what_is_needed_and_beyond_the_plain_limits_is_taken_back(open: &Op
         let evicted = fixture.store.evict_borrowed(&borrower, bytes, used_min).await.expect("evict_borrowed");
         assert_eq!(evicted.dropped, dropped);
     }
-    assert!(fixture.settle_notices().await.iter().any(|it| it.notice.is_about_eviction()));
+    assert!(fixture.settle_notices().await.iter().any(|it| it.notice.cause == Some(WarningCause::Evicted)));
     assert_eq!(fixture.dropped_ids("ep_a").await, ["100"]);
     assert_eq!(fixture.deliver_all().await, ["199", "200"]);
 }
@@ -99,14 +101,15 @@ async fn evicted_events_do_not_count_as_progress(open: &Open) {
     let progress = async || fixture.store.progress(&ws("w"), &ep("ep_a")).await.expect("progress");
     fixture.advance(10 * SECOND);
     fixture.run_maintenance().await;
-    assert_eq!(progress().await.expect("a reading").earlier.waiting, 100);
+    assert_eq!(progress().await.and_then(|it| it.readings).expect("a reading")[0].waiting, 100);
 
     let borrower = borrowers(&fixture).await.remove(0);
     fixture.store.evict_borrowed(&borrower, 40 * BYTES, 0).await.expect("evict_borrowed");
     fixture.run_maintenance().await;
     fixture.advance(10 * SECOND);
-    let progress = progress().await.expect("a new reading");
-    assert_eq!((progress.earlier.waiting, progress.outlook(0)), (60, None));
+    let progress = progress().await.expect("the endpoint");
+    let [earlier, _] = progress.readings.expect("a new reading");
+    assert_eq!((earlier.waiting, progress.now.left_since(earlier)), (60, 0));
 }
 
 async fn a_forecast_knows_that_a_full_backlog_drops_events(open: &Open) {
@@ -114,18 +117,17 @@ async fn a_forecast_knows_that_a_full_backlog_drops_events(open: &Open) {
     let progress = async || fixture.store.progress(&ws("w"), &ep("ep_a")).await.expect("progress").expect("a reading");
     fixture.advance(10 * SECOND);
     fixture.run_maintenance().await;
-    assert!(!progress().await.is_full);
+    assert_eq!(progress().await.limit_drop_ms, None);
 
     fixture.advance(10 * SECOND);
     for id in 200..250 {
         fixture.publish(&[&id.to_string()]).await;
     }
-    // The receiver would take 100 seconds for these events, and the limit replaces them in 20.
-    let full = progress().await;
-    let outlook = full.outlook(1_000_000).expect("an outlook");
-    assert_eq!((full.is_full, outlook.delay_ms, outlook.catch_up_ms), (true, 20_000, None));
-    fixture.advance(10 * SECOND);
-    assert!(!progress().await.is_full);
+    // The limit replaces these events in 20 seconds.
+    let delay = fixture.report("ep_a").await.delay.expect("a delay");
+    assert_eq!((delay.is_overflowing, delay.wait_ms, delay.catch_up), (true, Some(20_000), CatchUp::Never));
+    fixture.advance(60 * SECOND);
+    assert!(!fixture.report("ep_a").await.delay.expect("a delay").is_overflowing);
 }
 
 async fn a_full_backlog_drops_in_groups_of_a_hundredth(open: &Open) {

@@ -9,7 +9,6 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::attempts::remark::{Address, CertificateFault, DialFailure, Dials, Remark};
 use recadero_core::attempts::retry::AfterFailure;
-use recadero_core::ids::EndpointId;
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::append::{Append, AppendOutcome};
@@ -457,26 +456,23 @@ async fn the_overview_counts_all_endpoints_and_lists_those_that_need_attention(o
         fixture.disable(endpoint).await;
         fixture.advance(SECOND);
     }
-    let overview = async |limit| {
-        let overview = fixture.store.overview(limit).await.expect("overview");
-        let names =
-            |all: Vec<(_, EndpointId)>| all.into_iter().map(|(_, id)| id.to_string()).collect::<Vec<_>>().join(" ");
-        (overview.backlog_events, overview.endpoints, names(overview.disabled), names(overview.suspect))
+    let overview = async || {
+        let overview = fixture.store.overview(10).await.expect("overview");
+        let mut attention = fixture.store.attention().await.expect("attention").found;
+        attention.disabled.sort();
+        let disabled: Vec<_> = attention.disabled.iter().map(|(_, (_, id))| id.as_str()).collect();
+        let troubled: Vec<_> = attention.troubled.iter().map(|(_, id)| id.as_str()).collect();
+        (overview.backlog_events, overview.endpoints, disabled.join(" "), troubled.join(" "))
     };
     use EndpointStatus::{Disabled, Enabled};
-    let (backlog, endpoints, disabled, suspect) = overview(10).await;
+    let (backlog, endpoints, disabled, suspect) = overview().await;
     assert_eq!((backlog, endpoints), (8, vec![(Enabled, 2), (Disabled, 2)]));
-    assert_eq!(
-        (disabled.as_str(), suspect.as_str()),
-        ("ep_b ep_c", "ep_b ep_a"),
-        "most recently disabled first; next retry first"
-    );
-    assert_eq!(overview(1).await.2, "ep_b");
+    assert_eq!((disabled.as_str(), suspect.as_str()), ("ep_c ep_b", "ep_a ep_b"));
     fixture.store.enable_fully(&ws("w"), &ep("ep_b"), true).await.expect("enable");
     fixture.store.delete_endpoint(&ws("w"), &ep("ep_c")).await.expect("delete_endpoint");
-    let (backlog, endpoints, disabled, suspect) = overview(10).await;
+    let (backlog, endpoints, disabled, suspect) = overview().await;
     assert_eq!((backlog, endpoints), (4, vec![(Enabled, 3)]));
-    assert_eq!((disabled.as_str(), suspect.as_str()), ("", "ep_a"));
+    assert_eq!((disabled.as_str(), suspect.as_str()), ("", "ep_a ep_b"), "the last attempt of ep_b has failed");
 }
 
 async fn the_overview_ranks_endpoints_by_their_events(open: &Open) {

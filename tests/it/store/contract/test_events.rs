@@ -40,7 +40,9 @@ async fn a_test_event_is_in_the_log_and_counts_nowhere(open: &Open) {
     assert_eq!(rows.iter().map(Attempt::is_test).collect::<Vec<_>>(), [true, true, false]);
     assert_eq!(rows[1], Attempt { number: 2, seq: 0, at_ms: fixture.now_ms(), next_attempt_ms: None, row });
     assert_eq!(before.0.last_attempt.as_ref(), Some(&rows[2]));
-    assert_eq!(counted().await, before);
+    let mut after = counted().await;
+    assert_eq!(after.0.last_test.take().as_ref(), Some(&rows[0]));
+    assert_eq!(after, before);
 }
 
 async fn a_test_event_that_is_recorded_twice_is_logged_once(open: &Open) {

@@ -1,5 +1,6 @@
 //! One of the compared stores: applies operations, and returns the results as text.
 
+use recadero_core::reporting::delay_warnings::Finding;
 use recadero_core::store::short_forms::ShortForms;
 use std::fmt::Debug;
 use std::time::Duration;
@@ -67,6 +68,7 @@ pub enum Op {
     /// Measures the borrowers, and evicts this many bytes from each.
     TakeBack(u64),
     WarnBehind(EvictionCandidate),
+    RecordDelay(WorkspaceId, EndpointId, Finding),
     CutHistory(EvictionCandidate, HistoryKind),
     CutSummaries(EvictionCandidate),
     Heartbeat(String),
@@ -215,6 +217,7 @@ impl Subject {
             }
             Op::Maintain(partition) => {
                 let mut round: MaintenanceStep = maintenance_round(store, *partition).await;
+                round.late.sort();
                 round.ready.sort();
                 round.ready.dedup();
                 round.eviction_candidates.sort();
@@ -227,14 +230,16 @@ impl Subject {
                 }
                 round.ids_bytes = round.ids_bytes.min(1);
                 let overview = store.overview(ALL).await.map(|mut overview| {
-                    overview.disabled.sort();
-                    overview.suspect.sort();
                     // The lists of backlogs are as old as the last maintenance of each partition.
                     (overview.largest, overview.oldest) = Default::default();
                     overview
                 });
                 let stats = text(store.partition_stats(&ALL_PARTITIONS).await);
-                format!("{round:?} {stats} {} {:?}", text(overview), store.take_due_moves())
+                let mut attention = store.attention().await.expect("attention").found;
+                attention.disabled.sort();
+                // So is the list of troubled endpoints.
+                attention.troubled.retain(|(workspace, _)| store.workspace_partition(workspace) == Some(*partition));
+                format!("{round:?} {stats} {} {attention:?} {:?}", text(overview), store.take_due_moves())
             }
             Op::MoveBacklog(workspace, endpoint, limit) => {
                 let step = store.move_backlog(workspace, endpoint, *limit).await.map(|mut step| {
@@ -255,6 +260,9 @@ impl Subject {
                     results.push(format!("{borrower:?} took back {evicted:?}"));
                 }
                 results.join(", ")
+            }
+            Op::RecordDelay(workspace, endpoint, finding) => {
+                text(store.record_delay(workspace, endpoint, *finding).await)
             }
             Op::WarnBehind(candidate) => format!("is_warned: {}", text(store.warn_behind(candidate).await)),
             Op::CutHistory(candidate, kind) => {
@@ -464,7 +472,6 @@ impl Subject {
         let store = self.store();
         let mut parts = Vec::new();
         parts.push(text(store.attempts(workspace, endpoint, None, ALL).await));
-        parts.push(text(store.loss(workspace, endpoint).await));
         parts.push(text(store.progress(workspace, endpoint).await));
         parts.push(text(store.log_reach(workspace, endpoint).await));
         parts.push(text(store.stats(workspace, endpoint).await));

@@ -16,6 +16,7 @@ use recadero_core::credentials::signing::{Secrets, SignedBy};
 use recadero_core::events::event::Event;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::reporting::delay_warnings::Finding;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::routing::conditions::Conditions;
 use recadero_core::routing::route::Routing;
@@ -341,8 +342,14 @@ impl Generator {
         let lease = self.leases.iter().rfind(|lease| lease.lane == lane).cloned();
         self.leases.retain(|lease| lease.lane != lane);
         // Planned operations run in reverse order.
-        self.planned.push(Op::Claim(vec![ClaimRequest::new(lane, Token(self.random.random()), None)]));
+        self.planned.push(Op::Claim(vec![ClaimRequest::new(lane.clone(), Token(self.random.random()), None)]));
         self.planned.push(Op::Notices(partition));
+        let finding = match self.random.random_range(0..8) {
+            0 => Finding::Blameless,
+            1..3 => Finding::Passing,
+            _ => Finding::Lasting,
+        };
+        self.planned.push(Op::RecordDelay(lane.workspace, lane.endpoint, finding));
         self.planned.push(Op::Maintain(partition));
         let pass = Op::Pass(Duration::from_secs(self.random.random_range(50..320)));
         let Some(lease) = lease else { return Some(pass) };
@@ -696,7 +703,13 @@ impl Generator {
                 duration_ms: self.random.random_range(0..6_000),
                 outcome,
                 status,
-                excerpt: "sí\n\"quoted\" \u{0} text".to_owned(),
+                // A bot filter answers for every seventh event.
+                excerpt: if lease.seq.is_multiple_of(7) {
+                    "Verify you are human"
+                } else {
+                    "sí\n\"quoted\" \u{0} text"
+                }
+                .to_owned(),
                 detail: if failed { "no «answer»\u{202e}".to_owned() } else { String::new() },
                 remarks: if failed { vec![Remark::Broken("no «answer»".to_owned())] } else { Vec::new() },
                 response_headers: if failed { "server: «x»".to_owned() } else { String::new() },

@@ -131,9 +131,16 @@ const BUGS: &[Change] = &[
     ("if loss.is_told == 1 or endpoint.is_evicted", "if endpoint.is_evicted"),
     ("event.seq <= loss.last_seq or loss.epoch == epoch and", "false and"),
     // endpoints that are behind
-    ("args.includes_behind and Behind.is_behind_or", "Behind.is_behind_or"),
-    ("math.floor(events / per_request) * interval_us", "0"),
-    ("return 2 * in_failing_lanes > events or", "return"),
+    ("args.is_behind and can_be_behind(endpoint)", "can_be_behind(endpoint)"),
+    ("interval_us = interval_us, deliveries", "deliveries"),
+    ("in_failing_lanes = in_failing_lanes + lane.waiting_events", "in_failing_lanes = 0"),
+    // what reports need
+    ("counts[id] = (counts[id] or 0) + 1", "counts[id] = 1"),
+    ("return last and is_failure(read_numbered_row(last).row)", "return false"),
+    ("if list.events > list.discarded then return true end", ""),
+    ("if not is_skip_or_test(rows[i]) then return nil end", "if i < #rows then return nil end"),
+    ("swallowed.since_ms = math.min(swallowed.since_ms, received_ms)", "swallowed.since_ms = received_ms"),
+    ("if DropWarnings.may_warn(swallowed.warned_ms) then", "if true then"),
     ("if list.gone > gone_before and DropWarnings.may_warn(list.eviction_warned_ms)", "if list.gone > gone_before"),
     // held events and warnings of drops
     ("if request.holds == 1 and is_wanted then", "if false then"),
@@ -178,7 +185,7 @@ const BUGS: &[Change] = &[
     ("if not is_ready or is_enabled == 0 or is_restricted == 1 then", "if not is_ready or is_enabled == 0 then"),
     ("decimal(-partition.deliveries)", "0"),
     // failures and the error quota
-    ("if count > policy.quota_limit then return true end", "if count >= policy.quota_limit then return true end"),
+    ("if count > policy.quota_limit then", "if count >= policy.quota_limit then"),
     ("'-inf', now - policy.quota_window_ms)", "'-inf', now - 2 * policy.quota_window_ms)"),
     ("if warned_ms + policy.quota_window_ms <= now then", "if true then"),
     ("attempt.retry_cycle, attempt.number + 1), 1", "attempt.retry_cycle, attempt.number), 1"),
@@ -356,9 +363,9 @@ const FOUND_PACE_BUGS: &[Change] = &[
 
 /// Bugs that only a delay of hours shows.
 const DELAY_BUGS: &[Change] = &[
-    (" or elapsed_ms > DELAY_LOOK_MS_MAX", ""),
-    ("if not DelayWatch.is_sending(endpoint, since_ms) then", "if false then"),
-    ("stays_long and DropWarnings.may_warn(watch.warned_ms)", "stays_long"),
+    (" and elapsed_ms <= DELAY_LOOK_MS_MAX", ""),
+    ("local counts = args.is_own and", "local counts ="),
+    ("LONG_DELAY_MS and DropWarnings.may_warn(watch.warned_ms)", "LONG_DELAY_MS"),
 ];
 
 /// Bugs that only timeouts of endpoints show.
@@ -383,7 +390,7 @@ const BORROWING_BUGS: &[Change] = &[
 const POSTPONEMENT_BUGS: &[Change] = &[
     ("set_state(lane, WAITING, now + args.wait_ms)", ""),
     ("if args.may_lose_events then", "if true then"),
-    ("return Behind.is_behind(endpoint) or Behind.is_postponed(endpoint)", "return Behind.is_behind(endpoint)"),
+    (" is_postponed = Behind.is_postponed(endpoint),", ""),
 ];
 
 /// Bugs that only an archive shows.

@@ -4,19 +4,107 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use recadero_api::Service;
+use recadero_api::endpoints::Reported;
+use recadero_api::endpoints::attention::Place;
 use recadero_api::request::page::Params;
 use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::failures::FailureCause;
-use recadero_core::ids::WorkspaceId;
-use recadero_core::store::records::Endpoint;
+use recadero_core::names;
+use recadero_core::report::state::State;
 
 use crate::texts::{Text, Texts};
+use crate::webhooks::state::cause_label;
 use crate::widgets::result;
 use crate::widgets::url_query::url_query;
 use crate::widgets::webhook_name::WebhookName;
 
+/// The value of `list` for the table of hosts.
+pub const HOSTS: &str = "hosts";
+
 /// The number of causes and hosts that are counted separately: the most frequent ones.
 const COUNTS_MAX: usize = 10;
+
+names! {
+    /// The lists, by their names in the page's URL.
+    #[derive(Clone, Copy, PartialEq, Eq)]
+    pub enum Group {
+        Failing = "failing",
+        Missing = "missing",
+        Disabled = "disabled",
+    }
+    with all;
+}
+
+impl Group {
+    /// The title of the list, and what stands in place of its rows if it has none.
+    pub fn titles(self, texts: &Texts) -> (Text, Text) {
+        let texts = &texts.attention;
+        match self {
+            Self::Failing => (texts.failing_list, texts.none_failing),
+            Self::Missing => (texts.missing_list, texts.none_missing),
+            Self::Disabled => (texts.disabled_list, texts.none_disabled),
+        }
+    }
+}
+
+/// A webhook that needs attention, with all that it is selected and counted by.
+pub struct Entry {
+    pub reported: Reported,
+    pub place: Place,
+    pub group: Group,
+    pub host: String,
+    /// Its cause in the page's URL, and in words.
+    cause: Option<(String, String)>,
+}
+
+impl Entry {
+    /// `None` if the webhook needs none.
+    pub fn of(service: &Service, texts: &Texts, reported: Reported) -> Option<Self> {
+        let Reported { endpoint, report, .. } = &reported;
+        let group = match report.state {
+            _ if endpoint.disabled.is_some() => Group::Disabled,
+            state if state.has_failures() => Group::Failing,
+            State::Paused => return None,
+            _ if report.missing.has_resendable() => Group::Missing,
+            _ => return None,
+        };
+        let cause = match report.evidence().and_then(FailureCause::of) {
+            // Webhooks can have different time limits.
+            Some(FailureCause { reason: FailureReason::Timeout, .. }) => {
+                Some((FailureReason::Timeout.as_str().to_owned(), texts.endpoint_form.timeout.to_owned()))
+            }
+            Some(failure) => Some((cause_param(failure), result::failure(texts, failure, service.policy.timeout))),
+            None => {
+                report.cause.map(|cause| cause.as_str().to_owned()).zip(cause_label(service, texts, endpoint, report))
+            }
+        };
+        Some(Self { place: Place::of(&reported), group, host: WebhookName::of(endpoint).host, cause, reported })
+    }
+}
+
+/// How many webhooks of a host or a workspace are in each list, and how many events wait for them.
+#[derive(Clone, Copy, Default)]
+pub struct Tally {
+    pub failing: usize,
+    pub missing: usize,
+    pub disabled: usize,
+    pub queued: u64,
+}
+
+impl Tally {
+    pub fn add(&mut self, entry: &Entry) {
+        match entry.group {
+            Group::Failing => self.failing += 1,
+            Group::Missing => self.missing += 1,
+            Group::Disabled => self.disabled += 1,
+        }
+        self.queued += entry.reported.endpoint.backlog_events;
+    }
+
+    pub fn webhooks(&self) -> usize {
+        self.failing + self.missing + self.disabled
+    }
+}
 
 /// A criterion, by its name in the page's URL.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -58,13 +146,35 @@ impl Selection {
         self.to_url_query().is_empty()
     }
 
-    pub fn has_list(&self, id: &str) -> bool {
-        self.list.is_empty() || self.list == id
+    pub fn has_one_list(&self) -> bool {
+        !self.list.is_empty()
     }
 
-    pub fn matches(&self, endpoint: &Endpoint) -> bool {
-        let has_cause = || cause(endpoint).is_some_and(|cause| cause_param(cause) == self.cause);
-        (self.cause.is_empty() || has_cause()) && (self.host.is_empty() || WebhookName::of(endpoint).host == self.host)
+    pub fn shows(&self, group: Group) -> bool {
+        self.list.is_empty() || self.list == group.as_str()
+    }
+
+    pub fn shows_hosts(&self) -> bool {
+        self.list == HOSTS
+    }
+
+    pub fn matches(&self, entry: &Entry) -> bool {
+        let has_cause = self.cause.is_empty() || entry.cause.as_ref().is_some_and(|(cause, _)| *cause == self.cause);
+        let has_host = self.host.is_empty() || entry.host == self.host;
+        (self.shows_hosts() || self.shows(entry.group)) && has_cause && has_host
+    }
+
+    /// The URL of a page of one list.
+    pub fn page_of(&self, path: &str, list: &str, cursor: &str) -> String {
+        format!(
+            "{path}?{}",
+            url_query([("list", list), ("cause", &self.cause), ("host", &self.host), ("cursor", cursor)])
+        )
+    }
+
+    /// The URL of all lists, with the selected webhooks of one host.
+    pub fn on_host(&self, path: &str, host: &str) -> String {
+        format!("{path}?{}", url_query([("cause", &*self.cause), ("host", host)]))
     }
 
     /// `path` is that of the page.
@@ -84,27 +194,18 @@ impl Selection {
         url_query([("list", &self.list), ("cause", &self.cause), ("host", &self.host)])
     }
 
-    /// The webhooks by the cause of their last failure.
-    pub fn count_causes(
-        &self,
-        service: &Service,
-        texts: &Texts,
-        path: &str,
-        endpoints: &[&(WorkspaceId, Endpoint)],
-    ) -> Vec<Count> {
-        let causes = endpoints.iter().filter_map(|(_, endpoint)| cause(endpoint));
-        let timeouts_differ = endpoints.iter().any(|(_, endpoint)| endpoint.config.timeout_seconds.is_some());
-        let label = |cause: FailureCause| match cause.reason {
-            FailureReason::Timeout if timeouts_differ => texts.endpoint_form.timeout.to_owned(),
-            _ => result::failure(texts, cause, service.policy.timeout),
-        };
-        let causes = causes.map(|cause| (cause_param(cause), label(cause)));
-        self.count(texts.attention.others, path, Criterion::Cause, causes)
+    pub fn count_causes(&self, texts: &Texts, path: &str, entries: &[Entry]) -> Vec<Count> {
+        self.count(
+            texts.attention.others,
+            path,
+            Criterion::Cause,
+            entries.iter().filter_map(|entry| entry.cause.clone()),
+        )
     }
 
-    pub fn count_hosts(&self, texts: &Texts, path: &str, endpoints: &[&(WorkspaceId, Endpoint)]) -> Vec<Count> {
-        let hosts = endpoints.iter().map(|(_, endpoint)| WebhookName::of(endpoint).host);
-        self.count(texts.attention.others, path, Criterion::Host, hosts.map(|host| (host.clone(), host)))
+    pub fn count_hosts(&self, texts: &Texts, path: &str, entries: &[Entry]) -> Vec<Count> {
+        let hosts = entries.iter().map(|entry| (entry.host.clone(), entry.host.clone()));
+        self.count(texts.attention.others, path, Criterion::Host, hosts)
     }
 
     /// Counts values with their labels, most frequent first.
@@ -129,11 +230,6 @@ impl Selection {
         counts.extend((rest > 0).then(|| Count { label: others.to_owned(), count: rest, link: None }));
         counts
     }
-}
-
-/// Why the last attempt failed. `None` if it did not.
-fn cause(endpoint: &Endpoint) -> Option<FailureCause> {
-    endpoint.last_attempt.as_ref().and_then(FailureCause::of)
 }
 
 /// A cause in the page's URL.

@@ -6,11 +6,12 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service, UrlAccess};
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::report::state::StateName;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 
 use super::{CONCURRENT_READS, cursor};
-use crate::webhooks::state::State;
+use crate::webhooks::state::state_name;
 use crate::widgets::chart;
 use crate::widgets::sort::{Column as _, Sort};
 use crate::widgets::url_query::url_query;
@@ -48,19 +49,20 @@ impl crate::widgets::sort::Column for Column {
 }
 
 /// The states by urgency.
-pub(super) const BY_URGENCY: [State; 12] = [
-    State::Failing,
-    State::DisabledAutomatically,
-    State::Retrying,
-    State::Postponed,
-    State::Dropped,
-    State::Behind,
-    State::Excluding,
-    State::Unverified,
-    State::DisabledManually,
-    State::Paused,
-    State::New,
-    State::Healthy,
+pub(super) const BY_URGENCY: [StateName; 13] = [
+    StateName::Failing,
+    StateName::DisabledAutomatically,
+    StateName::Retrying,
+    StateName::Limited,
+    StateName::Postponed,
+    StateName::Dropped,
+    StateName::Behind,
+    StateName::Excluding,
+    StateName::Unverified,
+    StateName::DisabledManually,
+    StateName::Paused,
+    StateName::New,
+    StateName::Healthy,
 ];
 
 /// The place of a webhook in the list: the value that it is sorted by, and what tells webhooks with the same value apart.
@@ -105,7 +107,7 @@ impl Position {
                 None
             }
             Column::Status => {
-                let state = State::find(service, workspace, endpoint).await?;
+                let state = state_name(service, workspace, endpoint).await;
                 Some(BY_URGENCY.iter().position(|other| *other == state).unwrap_or_default() as u64)
             }
             Column::Delivered => chart::delivered_permille(&service.hours(workspace, &endpoint.id).await?),
@@ -124,7 +126,7 @@ impl Position {
 pub struct Selection {
     /// A part of the URL, the description or the id.
     pub text: String,
-    pub state: Option<State>,
+    pub state: Option<StateName>,
     pub sort: Sort<Column>,
 }
 
@@ -133,7 +135,7 @@ impl Selection {
         let state = params.get("state");
         Self {
             text: params.get("query").unwrap_or_default().to_owned(),
-            state: state.and_then(State::parse),
+            state: state.and_then(StateName::parse),
             sort: Sort::of(params),
         }
     }
@@ -142,13 +144,13 @@ impl Selection {
         !self.text.is_empty() || self.state.is_some()
     }
 
-    pub fn is_selected(&self, state: &State) -> bool {
+    pub fn is_selected(&self, state: &StateName) -> bool {
         self.state == Some(*state)
     }
 
     /// The query of a page with this selection.
     pub fn to_query(&self, sort: Sort<Column>, cursor: &str) -> String {
-        let (state, sort) = (self.state.map_or("", State::as_str), sort.to_param());
+        let (state, sort) = (self.state.map_or("", StateName::as_str), sort.to_param());
         url_query([("query", &*self.text), ("state", state), ("sort", &*sort), ("cursor", cursor)])
     }
 
@@ -175,7 +177,7 @@ impl Selection {
         let sort = self.sort;
         let with_position = async |endpoint: Endpoint| {
             let is_selected = match self.state {
-                Some(state) => State::find(service, workspace, &endpoint).await? == state,
+                Some(state) => state_name(service, workspace, &endpoint).await == state,
                 None => true,
             };
             let position = Position::find(service, workspace, &endpoint, sort).await?;

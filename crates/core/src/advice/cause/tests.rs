@@ -125,7 +125,7 @@ fn a_delivery_to_something_that_swallows_events_needs_a_repair() {
     for (url, status, headers, body, expected) in [
         (SERVER, 202, "x-amzn-waf-action: challenge", "", Cause::BotFilter),
         (SERVER, 202, "sg-captcha: challenge", "", Cause::BotFilter),
-        (SERVER, 202, "", PAGE, Cause::BotFilter),
+        (SERVER, 202, "", PAGE, Cause::WebPage),
         (SERVER, 202, "server: nginx", "", Cause::Delivered),
         (SERVER, 302, "location: /login", "", Cause::AcceptedRedirect),
         (SCRIPT, 302, TO_OUTPUT, PAGE, Cause::Delivered),
@@ -139,7 +139,7 @@ fn a_delivery_to_something_that_swallows_events_needs_a_repair() {
     ] {
         let exchange = Exchange { outcome: Outcome::Delivered, ..refused(url, status, headers, body) };
         assert_eq!(cause(&exchange), expected, "{url} {status} {headers} {body}");
-        assert_eq!(expected.needs_repair(), expected != Cause::Delivered);
+        assert_eq!(expected.needs_repair(), !matches!(expected, Cause::Delivered | Cause::WebPage));
     }
 }
 

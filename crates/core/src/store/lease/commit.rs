@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Follower, Lease, Pool, ReadAhead, Token};
+use crate::advice::known_answers;
 use crate::attempts::attempt::{FailureReason, Outcome};
 use crate::attempts::batch::{BatchVerdict, SentBatch};
 use crate::attempts::health::FailureScope;
@@ -32,7 +33,8 @@ use crate::store::records::{AttemptRow, Config};
 /// skipped, the attempt is also counted in the statistics of the hour. The rest depends on the outcome:
 ///
 /// - **Delivered.** The event moves to the kept payloads, and the lane continues with its next event. This happens even
-///   if the endpoint was disabled or enabled in the meantime.
+///   if the endpoint was disabled or enabled in the meantime. If it [is swallowed](Self::is_swallowed), that is
+///   [recorded](crate::reporting::swallowed).
 /// - **Skipped.** As for a delivered event, but the lane stays in its pool, and its token is returned.
 /// - **Failed, and [excused](crate::attempts::health::outage) by an outage.** The event keeps its attempt, and makes it
 ///   again after [`Self::repeat_delay`], once the outage is over or its lane is the prober.
@@ -171,6 +173,11 @@ impl Commit {
     /// sender fills the channel, every retry would be refused too.
     pub fn is_channel_busy(&self) -> bool {
         self.config.format.is_chat() && self.row.status == Some(429)
+    }
+
+    /// Whether it counts as delivered, although a bot filter has answered with its challenge.
+    pub fn is_swallowed(&self) -> bool {
+        self.outcome == Outcome::Delivered && known_answers::is_challenge(&self.row.exchange())
     }
 
     /// If the receiver has answered 429: for how long that pauses the endpoint.

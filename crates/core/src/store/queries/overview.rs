@@ -6,9 +6,6 @@ use crate::attempts::endpoint_status::EndpointStatus;
 use crate::ids::{EndpointId, WorkspaceId};
 use crate::store::PAGE_ROWS_MAX;
 
-/// The number of suspect lanes that are examined in each partition.
-pub const SUSPECT_LANES_MAX: usize = 256;
-
 /// A summary of the whole store.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Overview {
@@ -16,16 +13,22 @@ pub struct Overview {
     pub backlog_events: u64,
     /// The number of endpoints by status. A status without endpoints is missing.
     pub endpoints: Vec<(EndpointStatus, u64)>,
-    /// Disabled endpoints, the most recently disabled first.
-    pub disabled: Vec<(WorkspaceId, EndpointId)>,
-    /// Endpoints with events whose last attempt failed, those with the next retry first.
-    pub suspect: Vec<(WorkspaceId, EndpointId)>,
     /// Endpoints with the most events in their lanes first, as of their last maintenance.
     pub largest: Vec<(WorkspaceId, EndpointId)>,
     /// Endpoints with events in their lanes, those with the oldest event first, as of their last maintenance.
     pub oldest: Vec<(WorkspaceId, EndpointId)>,
     /// Whether a partition was [skipped](crate::store::damage).
     pub is_incomplete: bool,
+}
+
+/// All endpoints that may need a person. Their [reports](crate::report) say which do.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Attention {
+    /// The disabled endpoints, each with the time at which it was disabled, in Unix milliseconds.
+    pub disabled: Vec<(u64, (WorkspaceId, EndpointId))>,
+    /// The endpoints with a suspect lane that is due, and those that [are troubled](crate::store::records::Endpoint::is_troubled).
+    /// One that has recovered stays until its next maintenance, and one that only a limit has troubled is missing until then.
+    pub troubled: BTreeSet<(WorkspaceId, EndpointId)>,
 }
 
 impl Overview {

@@ -1,13 +1,11 @@
 //! What an endpoint's records mean for its [advice](crate::advice), and the kinds of answer whose cause changes what
 //! delivery does.
 
-use super::{Attempt, AttemptRow, Config, Endpoint};
+use super::{Attempt, AttemptRow, Config};
 use crate::advice::cause::{Cause, Exchange, Sent};
 use crate::advice::known_answers;
-use crate::advice::next_step::Sending;
 use crate::attempts::attempt::{FailureReason, FinishedAttempt, Outcome, SuccessRule};
 use crate::attempts::health::{FailureScope, failure_scope_in};
-use crate::reporting::notice::DisableReason;
 use crate::settings::policy::Policy;
 
 impl AttemptRow {
@@ -25,32 +23,6 @@ impl AttemptRow {
             body: &self.excerpt,
             remark: self.remarks.first(),
             ..Exchange::new(self.outcome, self.status)
-        }
-    }
-}
-
-impl Endpoint {
-    /// Whether it sends events, and why not.
-    pub fn sending(&self) -> Sending {
-        match self.disabled.map(|disabled| disabled.reason) {
-            _ if self.paused => Sending::OnHold,
-            None => Sending::Enabled,
-            Some(DisableReason::Manual) => Sending::DisabledManually,
-            Some(DisableReason::Unverified) => Sending::Unverified,
-            Some(DisableReason::Quota | DisableReason::Gone | DisableReason::Exhausted) => Sending::DisabledByFailures,
-        }
-    }
-
-    /// Whether 429s have brought it down to the lowest pace, or have disabled it.
-    pub fn needs_rate(&self) -> bool {
-        let is_429 = self.last_attempt.as_ref().is_some_and(|last| last.row.status == Some(429));
-        if !is_429 || self.config.format.is_chat() {
-            return false;
-        }
-        let is_failing = !self.paused && self.health.probe.is_some();
-        match self.disabled {
-            Some(disabled) => disabled.reason == DisableReason::Quota,
-            None => is_failing && self.health.pace.found().is_some_and(|found| found.pace == 1),
         }
     }
 }

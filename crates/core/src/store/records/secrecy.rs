@@ -110,7 +110,7 @@ impl Config {
     }
 
     /// The configuration with its whole URLs.
-    pub(super) fn whole(&self) -> &Self {
+    pub(crate) fn whole(&self) -> &Self {
         self.unmasked.as_ref().map_or(self, |Unmasked(config)| config)
     }
 

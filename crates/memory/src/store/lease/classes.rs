@@ -6,7 +6,9 @@ use recadero_core::attempts::health::outage::Evidence;
 use recadero_core::attempts::health::{FailureScope, Probe};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::process::clock::millis;
+use recadero_core::reporting::notice::WarningCause;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
+use recadero_core::reporting::swallowed::Swallowed;
 use recadero_core::store::lease::Commit;
 
 use super::followers;
@@ -218,10 +220,27 @@ impl Recorder<'_, '_> {
 
     /// Moves the head and its followers to the kept payloads, and counts those that were sent.
     fn finish_delivered(&mut self) {
+        if self.commit.is_swallowed() {
+            self.record_swallowed();
+        }
         self.finish_head();
         self.lane.delivered_seq = self.commit.seq;
         self.endpoint.statistics.count_attempt(self.operation.now_ms, self.commit.row.duration_ms, false, false);
         followers::finish(self.endpoint, self.lane, self.commit, self.operation);
+    }
+
+    /// A bot filter has answered the request with the head and its followers.
+    fn record_swallowed(&mut self) {
+        let now_ms = self.operation.now_ms;
+        let events = self.lane.events().take(1 + self.commit.followers.len());
+        let times: Vec<u64> = events.map(|(_, event)| event.at_ms).collect();
+        let (Some(first_ms), Some(last_ms)) = (times.iter().min(), times.iter().max()) else { return };
+        let (swallowed, warns) = Swallowed::record(self.endpoint.swallowed, *first_ms..last_ms + 1, now_ms);
+        self.endpoint.swallowed = Some(swallowed);
+        if warns {
+            let notice = self.endpoint.warning(WarningCause::Swallowed, now_ms);
+            self.operation.outbox(&self.endpoint.workspace).record_unless_full(&notice);
+        }
     }
 
     /// Counts a failed attempt in the statistics.

@@ -3,7 +3,8 @@
 use recadero_core::attempts::health::FailureScope;
 use recadero_core::attempts::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exceeds};
 use recadero_core::process::clock::millis;
-use recadero_core::reporting::notice::{Notice, NoticeKind, WarningReason};
+use recadero_core::reporting::notice::Notice;
+use recadero_core::reporting::notice::WarningCause;
 use recadero_core::settings::policy::QuotaScope;
 
 use super::classes::Recorder;
@@ -39,14 +40,14 @@ impl Recorder<'_, '_> {
         quota.failures.expire(now_ms, window_ms);
         let count = quota.failures.count();
         if exceeds(count, policy.limit) {
+            endpoint.quota_shares = quota.failures.shares();
             return true;
         }
         let was_warned = quota.warned_ms.is_some_and(|warned_ms| warned_ms + window_ms > now_ms);
         if crosses_half(count, policy.limit) && !was_warned {
             quota.warned_ms = Some(now_ms);
             let id = format!("warning-{owner}-{now_ms}");
-            let notice = endpoint.notice(NoticeKind::Warning, id, WarningReason::Quota.as_str(), now_ms);
-            let notice = Notice { count: Some(count.into()), ..notice };
+            let notice = Notice { id, count: Some(count.into()), ..endpoint.warning(WarningCause::Quota, now_ms) };
             operation.outbox(&endpoint.workspace).record_unless_full(&notice);
         }
         false

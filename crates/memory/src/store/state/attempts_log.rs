@@ -8,6 +8,7 @@ use recadero_core::memory_pressure::behind::{BEHIND_ROWS, Delivery};
 use recadero_core::memory_pressure::history::{failures_after_cut, rows_after_cut};
 use recadero_core::settings::policy::Limits;
 use recadero_core::store::history::LogReach;
+use recadero_core::store::records::TEST_ROWS;
 use recadero_core::store::records::{Attempt, AttemptRow, TEST_REPEAT_ROWS};
 
 /// The attempts log of an endpoint.
@@ -156,6 +157,12 @@ impl AttemptsLog {
     /// The last attempt. Skipped events and test events do not count.
     pub fn last_attempt(&self) -> Option<&Attempt> {
         self.newest_attempt().or(self.attempt_before_skips.as_ref())
+    }
+
+    /// The last test, if it follows the last attempt and is among the newest rows.
+    pub fn last_test(&self) -> Option<&Attempt> {
+        let newest = self.recent.iter().rev().zip(0..TEST_ROWS).map(|(row, _)| row);
+        newest.take_while(|row| !counts_as_attempt(row)).find(|row| row.is_test())
     }
 
     /// The deliveries among the newest rows.

@@ -1,9 +1,9 @@
 //! Watches an endpoint's backlog for its owner: warns as it fills or stays late, and measures its progress.
 
-use recadero_core::reporting::backlog_warnings::{FILLING_WARNING_PREFIX, FULL_WARNING_DELAY_MS, FULL_WARNING_PREFIX};
-use recadero_core::reporting::delay_warnings::{DELAY_WARNING_PREFIX, LATE_AFTER_MS};
+use recadero_core::reporting::backlog_warnings::FULL_WARNING_DELAY_MS;
+use recadero_core::reporting::delay_warnings::{Finding, LATE_AFTER_MS};
 use recadero_core::reporting::notice::DropReason::{BacklogAge, BacklogBytes, BacklogEvents};
-use recadero_core::reporting::notice::{Notice, NoticeKind, WarningReason};
+use recadero_core::reporting::notice::{Notice, WarningCause};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, Progress, Reading, keep_readings};
 use recadero_core::store::history::EventState;
 
@@ -14,8 +14,7 @@ impl EndpointState {
     pub fn warn_of_filling(&mut self, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
         if self.backlog_warnings.warns_of_filling(self.backlog_events, self.backlog_bytes, &operation.policy.limits) {
-            let id = format!("{FILLING_WARNING_PREFIX}{}-{now_ms}", self.id);
-            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Behind.as_str(), now_ms);
+            let notice = self.warning(WarningCause::Filling, now_ms);
             let notice = Notice { count: Some(self.backlog_events), ..notice };
             operation.outbox(&self.workspace).record_unless_full(&notice);
         }
@@ -28,27 +27,29 @@ impl EndpointState {
             return;
         }
         if self.backlog_warnings.warns_of_being_full(self.enable_epoch, now_ms) {
-            let id = format!("{FULL_WARNING_PREFIX}{}-{now_ms}", self.id);
-            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
+            let notice = self.warning(WarningCause::Full, now_ms);
             operation.outbox(&self.workspace).record_delayed(&notice, FULL_WARNING_DELAY_MS);
         }
     }
 
-    pub fn watch_delay(&mut self, operation: &mut Operation<'_>) {
-        let now_ms = operation.now_ms;
+    /// Ends or interrupts the count of a delay. Returns whether a look is due.
+    pub fn watch_delay(&mut self, now_ms: u64) -> bool {
         if self.oldest_ms().is_none_or(|oldest_ms| oldest_ms + LATE_AFTER_MS > now_ms) {
             self.delay_watch.end();
-        } else if !self.may_send() {
+            return false;
+        }
+        if !self.may_send() {
             self.delay_watch.interrupt();
-        } else if self.delay_watch.is_due(now_ms) {
-            let is_slow = self.is_inactive() || self.is_too_slow(self.health.pace.token_interval_us());
-            let is_own_delay = is_slow && self.is_sending(self.delay_watch.looked_ms(), now_ms);
-            if self.delay_watch.look(self.backlog_events, is_own_delay, now_ms) {
-                let id = format!("{DELAY_WARNING_PREFIX}{}-{now_ms}", self.id);
-                let notice = self.notice(NoticeKind::Warning, id, WarningReason::Behind.as_str(), now_ms);
-                let notice = Notice { count: Some(self.backlog_events), ..notice };
-                operation.outbox(&self.workspace).record_unless_full(&notice);
-            }
+            return false;
+        }
+        self.delay_watch.is_due(now_ms)
+    }
+
+    pub fn record_delay(&mut self, finding: Finding, operation: &mut Operation<'_>) {
+        let now_ms = operation.now_ms;
+        if self.watch_delay(now_ms) && self.delay_watch.look(finding, now_ms) {
+            let notice = Notice { count: Some(self.backlog_events), ..self.warning(WarningCause::Delayed, now_ms) };
+            operation.outbox(&self.workspace).record_unless_full(&notice);
         }
     }
 
@@ -62,21 +63,19 @@ impl EndpointState {
         }
     }
 
-    pub fn progress(&self, now_ms: u64) -> Option<Progress> {
-        let [earlier, _] = self.readings?;
+    pub fn progress(&self, now_ms: u64) -> Progress {
         let lengths = self.lanes.values().map(|lane| lane.queue.len() as u64 + u64::from(lane.current.is_some()));
-        let is_full = self.drops.back().map(|drop| &drop.event).is_some_and(|drop| {
-            let is_by_limit = matches!(drop.state, EventState::Dropped(BacklogEvents | BacklogBytes | BacklogAge));
-            is_by_limit && drop.at_ms > earlier.at_ms.max(now_ms.saturating_sub(PROGRESS_AFTER_MS))
-        });
-        Some(Progress { earlier, now: self.reading(now_ms), longest_lane: lengths.max().unwrap_or(0), is_full })
-    }
-
-    /// Whether the endpoint has made an attempt since this time, or waits for a retry or its rate.
-    fn is_sending(&self, since_ms: u64, now_ms: u64) -> bool {
-        let has_attempt = self.attempts_log.last_attempt().is_some_and(|last| last.at_ms > since_ms);
-        let is_waiting = self.lanes.values().any(|lane| lane.is_waiting(now_ms));
-        (has_attempt || is_waiting) && !self.has_postponed_lane(now_ms)
+        let newest = self.lanes.values().filter_map(|lane| lane.events().next_back());
+        let last_drop = self.drops.back().map(|drop| &drop.event);
+        let limit_drop = last_drop
+            .filter(|drop| matches!(drop.state, EventState::Dropped(BacklogEvents | BacklogBytes | BacklogAge)));
+        Progress {
+            readings: self.readings,
+            now: self.reading(now_ms),
+            longest_lane: lengths.max().unwrap_or(0),
+            newest_ms: newest.map(|(_, event)| event.at_ms).max(),
+            limit_drop_ms: limit_drop.map(|drop| drop.at_ms),
+        }
     }
 
     /// Whether a lane waits because of an egress outage.

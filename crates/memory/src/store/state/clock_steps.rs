@@ -97,14 +97,14 @@ impl EndpointState {
         }
         let pace = &mut self.health.pace;
         let steady_limit_ms = now_ms + CLOCK_TOLERANCE_MS + STEADY_MS_MAX;
-        if let Some(start) = pace.start.as_mut().filter(|start| start.steady_until_ms > steady_limit_ms) {
-            start.steady_until_ms = now_ms + STEADY_MS_MAX;
+        if let Some(ramp) = pace.ramp.as_mut().filter(|ramp| ramp.steady_until_ms > steady_limit_ms) {
+            ramp.steady_until_ms = now_ms + STEADY_MS_MAX;
             is_shortened = true;
         }
         let are_tokens_void = pace.is_limited() && pace.taken_until_us > token_limit_ms * 1_000;
         if are_tokens_void {
             // No burst is left, because the last request may just have been sent.
-            let burst = if pace.start.is_some() { 1 } else { pace.burst.max(1) };
+            let burst = if pace.ramp.is_some() { 1 } else { pace.burst.max(1) };
             pace.taken_until_us = now_ms * 1_000 + u64::from(burst) * pace.token_interval_us();
         }
         (is_shortened || are_tokens_void, are_tokens_void)

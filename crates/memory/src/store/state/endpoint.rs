@@ -9,8 +9,11 @@ use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::reporting::backlog_warnings::BacklogWarnings;
 use recadero_core::reporting::delay_warnings::DelayWatch;
 use recadero_core::reporting::loss::Loss;
-use recadero_core::reporting::notice::{DropReason, Notice, NoticeKind, WarningReason};
+use recadero_core::reporting::notice::DisableReason;
+use recadero_core::reporting::notice::WarningCause;
+use recadero_core::reporting::notice::{DropReason, Notice, NoticeKind};
 use recadero_core::reporting::progress::Reading;
+use recadero_core::reporting::swallowed::Swallowed;
 use recadero_core::routing::route::Route;
 use recadero_core::settings::found_pace::Throttling;
 use recadero_core::settings::policy::Policy;
@@ -59,6 +62,9 @@ pub struct EndpointState {
     pub postponed: Option<(u64, u64)>,
     pub dropped_list: DroppedList,
     pub loss: Option<Loss>,
+    pub swallowed: Option<Swallowed>,
+    /// As in [`Endpoint`].
+    pub quota_shares: Vec<(EndpointId, u32)>,
     /// For each reason, the number at the end of the id of the last notice that counts drops.
     pub last_drop_notices: BTreeMap<DropReason, u64>,
     pub backlog_warnings: BacklogWarnings,
@@ -96,6 +102,8 @@ impl EndpointState {
             postponed: None,
             dropped_list: DroppedList::default(),
             loss: None,
+            swallowed: None,
+            quota_shares: Vec::new(),
             last_drop_notices: BTreeMap::new(),
             backlog_warnings: BacklogWarnings::default(),
             delay_watch: DelayWatch::default(),
@@ -156,6 +164,15 @@ impl EndpointState {
             backlog_events: self.backlog_events,
             oldest_ms: self.oldest_ms(),
             last_attempt: self.attempts_log.last_attempt().cloned(),
+            last_test: self.attempts_log.last_test().cloned(),
+            has_retrying_lane: self.lanes.values().any(|lane| self.retry_of(lane, now_ms).is_some()),
+            throttling: self.throttling,
+            quota_shares: match self.disabled {
+                Some(Disabled { reason: DisableReason::Quota, .. }) => self.quota_shares.clone(),
+                _ => Vec::new(),
+            },
+            loss: self.loss,
+            swallowed: self.swallowed,
             dropped: DroppedSummary {
                 gone: self.gone().events,
                 ..self.dropped_list.summary(policy.limits.dropped_retention)
@@ -282,8 +299,7 @@ impl EndpointState {
     fn warn_of_drop(&mut self, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
         if self.disabled.is_none() && !operation.is_eviction && self.dropped_list.warnings.warns_of_drop(now_ms) {
-            let id = format!("drops-{}-{now_ms}", self.id);
-            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
+            let notice = self.warning(WarningCause::Drops, now_ms);
             operation.outbox(&self.workspace).record_unless_full(&notice);
         }
     }
@@ -292,8 +308,7 @@ impl EndpointState {
     pub fn warn_of_expiring_drops(&mut self, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
         if self.dropped_list.warnings.warns_of_expiry(operation.policy.limits.dropped_retention, now_ms) {
-            let id = format!("expiring-{}-{now_ms}", self.id);
-            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Expiring.as_str(), now_ms);
+            let notice = self.warning(WarningCause::Expiring, now_ms);
             let notice = Notice { count: Some(self.dropped_list.count()), ..notice };
             operation.outbox(&self.workspace).record_unless_full(&notice);
         }
@@ -427,9 +442,16 @@ impl EndpointState {
             endpoint: self.id.clone(),
             event: None,
             reason: reason.to_owned(),
+            cause: None,
             count: None,
             audit: None,
         }
+    }
+
+    /// A warning about this endpoint.
+    pub fn warning(&self, cause: WarningCause, now_ms: u64) -> Notice {
+        let id = format!("{}-{}-{now_ms}", cause.as_str(), self.id);
+        Notice { cause: Some(cause), ..self.notice(NoticeKind::Warning, id, cause.reason().as_str(), now_ms) }
     }
 }
 

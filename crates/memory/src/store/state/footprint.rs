@@ -30,17 +30,15 @@ impl EndpointState {
 
     /// Whether it can lose events because its own rate or receiver is too slow. An inactive endpoint is not behind.
     pub fn is_behind(&self, policy: &Policy) -> bool {
-        self.can_be_behind(policy) && self.is_too_slow(self.health.pace.demanded_interval_us())
-    }
-
-    /// Whether the backlog takes too long because of the receiver, or of this time between two requests.
-    pub fn is_too_slow(&self, interval_us: u64) -> bool {
+        if !self.can_be_behind(policy) {
+            return false;
+        }
         let events_of = |lane: &Lane| (lane.queue.len() + usize::from(lane.current.is_some())) as u64;
         let backlog = Backlog {
             events: self.backlog_events,
             longest_lane: self.lanes.values().map(events_of).max().unwrap_or(0),
             in_failing_lanes: self.lanes.values().filter(|lane| lane.pool == Pool::Suspect).map(events_of).sum(),
-            interval_us,
+            interval_us: self.health.pace.demanded_interval_us(),
             deliveries: self.attempts_log.last_deliveries(),
         };
         backlog.is_behind()

@@ -86,7 +86,7 @@ impl EndpointState {
     /// A gentle start ends when no event waits. A found pace does not.
     pub fn end_start_if_empty(&mut self) {
         if self.backlog_events == 0 {
-            self.health.pace.start = self.health.pace.found();
+            self.health.pace.ramp = self.health.pace.found();
         }
     }
 
@@ -97,7 +97,7 @@ impl EndpointState {
             let mut next = previous;
             self.change_pace(now_ms, |pace| next = previous.record_429(pace, millis(pause), now_ms));
             self.throttling = next;
-        } else if self.health.pace.found().is_none() {
+        } else {
             self.change_pace(now_ms, |pace| pace.record_failure(now_ms));
         }
     }
@@ -228,7 +228,7 @@ impl EndpointState {
         self.error_quota.failures.remove_endpoint(&self.id);
         self.enable_epoch += 1;
         self.disabled = Some(Disabled { reason, at_ms: operation.now_ms });
-        self.health.pace.start = None;
+        self.health.pace.ramp = None;
         self.health.failed_recoveries = 0;
         self.schedule_recovery(operation);
         let id = format!("disabled-{}-{}", self.id, self.enable_epoch);

@@ -196,7 +196,7 @@ impl Lane {
     }
 
     /// The events of the lane with their numbers, in order.
-    pub fn events(&self) -> impl Iterator<Item = (u64, &Arc<QueuedEvent>)> {
+    pub fn events(&self) -> impl DoubleEndedIterator<Item = (u64, &Arc<QueuedEvent>)> {
         let current = self.current.iter().map(|current| (current.seq, &current.event));
         current.chain(self.queue.iter().map(|(seq, event)| (*seq, event)))
     }

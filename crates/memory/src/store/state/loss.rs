@@ -1,7 +1,7 @@
 //! Counts the events that limits delete before they are delivered, and tells their owner.
 
-use recadero_core::reporting::loss::{LOSS_WARNING_PREFIX, Loss, LostEvent};
-use recadero_core::reporting::notice::{NoticeKind, WarningReason};
+use recadero_core::reporting::loss::{Loss, LostEvent};
+use recadero_core::reporting::notice::WarningCause;
 use recadero_core::store::queued_event::QueuedEvent;
 
 use super::Operation;
@@ -63,8 +63,7 @@ impl EndpointState {
         }
         loss.is_told = true;
         if !self.dropped_list.warnings.has_warned_at(now_ms) && !self.backlog_warnings.is_pending_at(now_ms) {
-            let id = format!("{LOSS_WARNING_PREFIX}{}-{now_ms}", self.id);
-            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
+            let notice = self.warning(WarningCause::Lost, now_ms);
             operation.outbox(&self.workspace).record_unless_full(&notice);
         }
     }

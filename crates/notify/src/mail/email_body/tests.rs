@@ -1,30 +1,17 @@
 use std::time::Duration;
 
 use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
-use recadero_core::attempts::health::Health;
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::credentials::signing::{Secrets, SignedBy};
-use recadero_core::failures::Findings;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::parsing::text::is_invisible;
-use recadero_core::reporting::notice::{DisableReason, NoticeKind};
-use recadero_core::reporting::remedies::{Obstacle, Speed};
+use recadero_core::report;
+use recadero_core::reporting::notice::{DisableReason, NoticeKind, WarningCause};
 use recadero_core::store::records::{Attempt, AttemptRow, Config, Disabled, DroppedSummary, Workspace};
 
 use super::*;
 
 const SECRET: &str = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD";
-
-/// An endpoint that only its rate limits.
-const PACED: Speed = Speed {
-    lanes: 1,
-    usable_lanes: 64,
-    batch: None,
-    request_us: 10_000,
-    interval_us: 1_000_000,
-    chat_interval_us: None,
-    obstacle: None,
-};
 
 fn notice(kind: NoticeKind, reason: &str) -> Notice {
     Notice {
@@ -35,9 +22,14 @@ fn notice(kind: NoticeKind, reason: &str) -> Notice {
         endpoint: EndpointId::trusted("ep_a"),
         event: None,
         reason: reason.to_owned(),
+        cause: (kind == NoticeKind::Warning).then(|| WarningCause::parse(reason).unwrap_or(WarningCause::Drops)),
         count: (kind == NoticeKind::Warning).then_some(16),
         audit: None,
     }
+}
+
+fn warning(cause: WarningCause) -> Notice {
+    Notice { cause: Some(cause), ..notice(NoticeKind::Warning, cause.reason().as_str()) }
 }
 
 fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
@@ -76,8 +68,7 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
         platform: "Chatly".to_owned(),
         quota_used: None,
         is_our_outage: false,
-        findings: Findings::default(),
-        speed: None,
+        report: None,
         workspace: Some(Workspace {
             plan: "advanced".to_owned(),
             name: name.to_owned(),
@@ -86,18 +77,14 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
             ..Workspace::default()
         }),
         endpoint: Some(Endpoint {
-            id: EndpointId::trusted("ep_a"),
             config,
-            paused: false,
             disabled: Some(Disabled { reason: DisableReason::Quota, at_ms: 1_800_000_000_000 }),
             enable_epoch: 1,
-            health: Health::default(),
-            next_probe_ms: None,
             backlog_events: 12,
             oldest_ms: Some(1_800_000_000_000),
             dropped: DroppedSummary::new(7, Some(1_799_999_900_000), Duration::from_secs(72 * 3600)),
-            on_exhausted: Default::default(),
             last_attempt: Some(last.clone()),
+            ..Endpoint::for_tests()
         }),
         causes: vec![(FailureCause::of(&last).expect("a failure"), 25), (timed_out, 6)],
         last: Some(last),
@@ -121,9 +108,18 @@ fn repair(facts: &mut Facts) {
     endpoint.last_attempt.as_mut().expect("an attempt").row.outcome = Outcome::Delivered;
 }
 
+/// Writes the e-mail with the report of the endpoint as it is in `facts`.
+fn written(notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> EmailBody {
+    let report = facts.endpoint.as_ref().map(|endpoint| {
+        let of_record = report::Facts::of_record(endpoint, notice.at_ms);
+        Report::of(&report::Facts { is_our_outage: facts.is_our_outage, ..of_record }, policy)
+    });
+    EmailBody::of(notice, &Facts { report, ..facts.clone() }, policy, public_url)
+}
+
 fn email(notice: &Notice, facts: &Facts) -> EmailBody {
     let base = "https://hooks.acme.example/base/".parse().expect("a URL");
-    EmailBody::of(notice, facts, &Policy::default(), Some(&base))
+    written(notice, facts, &Policy::default(), Some(&base))
 }
 
 #[test]
@@ -352,7 +348,7 @@ fn a_webhook_that_has_recovered() {
       https://hooks.example.com/…
       to the CRM
 
-    Sin entregar: 19 eventos. Los conservamos hasta el 2027-01-18 a las 07:58 UTC, si hay espacio.
+    Sin entregar: 7 eventos. Los conservamos hasta el 2027-01-18 a las 07:58 UTC, si hay espacio.
 
     Reenviar los eventos que faltan:
 
@@ -429,7 +425,7 @@ fn an_e_mail_contains_no_secret() {
 #[test]
 fn without_a_public_url_an_e_mail_has_no_link() {
     let facts = facts("en", "Acme", "");
-    let email = EmailBody::of(&notice(NoticeKind::Disabled, "quota"), &facts, &Policy::default(), None);
+    let email = written(&notice(NoticeKind::Disabled, "quota"), &facts, &Policy::default(), None);
     assert!(!email.html.contains("href") && !email.text.contains("/console/"), "{email:?}");
 }
 
@@ -441,7 +437,7 @@ fn the_configured_quota_and_timeout_are_shown() {
     let mut policy = Policy { timeout: Duration::from_millis(2500), ..Policy::default() };
     (policy.quota.limit, policy.quota.window, policy.quota.scope) =
         (4, Duration::from_secs(3600), QuotaScope::Endpoint);
-    let email = EmailBody::of(&notice(NoticeKind::Disabled, "quota"), &facts, &policy, None);
+    let email = written(&notice(NoticeKind::Disabled, "quota"), &facts, &policy, None);
     for expected in ["more than 4 delivery attempts failed within 1 hour", "answers with status 200 within 2500 ms"] {
         assert!(email.text.contains(expected), "{expected}: {}", email.text);
     }
@@ -497,7 +493,7 @@ fn events_that_are_no_longer_stored_are_told() {
 #[test]
 fn an_owner_learns_how_to_catch_up_before_and_after_an_eviction() {
     let behind = notice(NoticeKind::Warning, "behind");
-    let evicted = Notice { id: "evicted-ep_1-1".to_owned(), ..notice(NoticeKind::Warning, "dropped") };
+    let evicted = warning(WarningCause::Evicted);
     for (locale, notice, expected) in [
         ("en", &behind, ["If that continues, we delete the oldest", "Turn on batches"]),
         ("en", &evicted, ["we began to delete the oldest", "already wait. Check whether your system lacks data"]),
@@ -506,7 +502,9 @@ fn an_owner_learns_how_to_catch_up_before_and_after_an_eviction() {
     ] {
         let mut facts = facts(locale, "Acme", "");
         repair(&mut facts);
-        facts.speed = Some(PACED);
+        let endpoint = facts.endpoint.as_mut().expect("an endpoint");
+        endpoint.health.pace.interval_us = 1_000_000;
+        endpoint.dropped = DroppedSummary::default();
         let text = email(notice, &facts).text;
         assert!(expected.iter().all(|words| text.contains(words)), "{text}");
     }
@@ -525,7 +523,7 @@ fn an_endpoint_that_recovers_automatically_is_not_said_to_wait_for_its_owner() {
         (NoticeKind::Warning, "dropped", "We try the webhook again automatically"),
         (NoticeKind::Warning, "quota", "wait until it works again or you enable it."),
     ] {
-        let text = EmailBody::of(&notice(kind, reason), &facts, &policy, None).text;
+        let text = written(&notice(kind, reason), &facts, &policy, None).text;
         assert!(text.contains(expected) && !text.contains("until you enable it"), "{text}");
     }
 }
@@ -555,10 +553,10 @@ fn a_warning_about_a_disabled_webhook_tells_the_steps_and_recommends_no_resend()
 
 #[test]
 fn the_owner_is_not_asked_for_a_faster_server_while_we_send_slowly() {
-    let filling = Notice { id: "filling-ep_a-1".to_owned(), ..notice(NoticeKind::Warning, "behind") };
+    let filling = warning(WarningCause::Filling);
     let mut facts = facts("en", "Acme", "");
     repair(&mut facts);
-    facts.speed = Some(Speed { obstacle: Some(Obstacle::Held), ..PACED });
+    facts.endpoint.as_mut().expect("an endpoint").health.pace.start_gently();
     let text = email(&filling, &facts).text;
     assert!(text.contains("We send slowly at first") && !text.contains("faster"), "{text}");
 }
@@ -577,9 +575,9 @@ fn a_summary_of_80_words_comes_before_the_details() {
     let mut notices = Vec::from(["quota", "exhausted", "gone", "manual"].map(|it| notice(NoticeKind::Disabled, it)));
     notices.extend(["quota", "certificate", "dropped", "expiring", "behind"].map(|it| notice(NoticeKind::Warning, it)));
     notices.push(notice(NoticeKind::Enabled, "recovered"));
-    for prefix in ["filling-", "evicted-", "delayed-"] {
-        notices.push(Notice { id: prefix.to_owned(), ..notice(NoticeKind::Warning, "dropped") });
-    }
+    notices.extend(
+        [WarningCause::Filling, WarningCause::Evicted, WarningCause::Delayed, WarningCause::Swallowed].map(warning),
+    );
     let mut too_long = Vec::new();
     for locale in ["en", "es"] {
         for notice in &notices {
@@ -619,7 +617,7 @@ fn an_e_mail_names_the_button_of_the_next_step_and_the_addresses_for_a_firewall(
             if kind == NoticeKind::Warning {
                 facts.endpoint.as_mut().expect("an endpoint").disabled = None;
             }
-            let text = EmailBody::of(&notice(kind, "quota"), &facts, &policy, None).text;
+            let text = written(&notice(kind, "quota"), &facts, &policy, None).text;
             assert!(text.contains(expected) && text.contains("198.51.100.7") == (status == 403), "{text}");
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_core::reporting::notice::Channel;
+use recadero_core::reporting::notice::{Channel, WarningCause};
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
@@ -68,10 +68,14 @@ async fn warned(fixture: &StoreFixture, minutes: u64, minute: Minute) -> Vec<u64
                 _ => drop(fixture.deliver(&lease).await),
             }
         }
-        due_round(&*fixture.store, partition_of("w")).await;
+        for (workspace, endpoint) in due_round(&*fixture.store, partition_of("w")).await.late {
+            let finding = fixture.report(endpoint.as_str()).await.delay_finding();
+            fixture.store.record_delay(&workspace, &endpoint, finding).await.expect("record_delay");
+        }
         let mails = fixture.settle_notices().await.into_iter().filter(|it| it.channel == Channel::Mail);
         for notice in mails.map(|it| it.notice).filter(|it| it.reason == "behind") {
             assert_eq!(notice.id, format!("delayed-ep_a-{}", fixture.now_ms()));
+            assert_eq!(notice.cause, Some(WarningCause::Delayed));
             assert_eq!(notice.count, Some(fixture.endpoint("ep_a").await.backlog_events));
             warned.push(number);
         }
@@ -84,7 +88,7 @@ async fn the_owner_is_warned_after_an_hour_behind_and_at_most_once_a_day(open: &
     // The events are late after the first minute.
     assert_eq!(warned(&fixture, 81, Minute::Delivers).await, [61]);
     fixture.advance(23 * HOUR);
-    assert_eq!(warned(&fixture, 55, Minute::Delivers).await, [41]);
+    assert_eq!(warned(&fixture, 55, Minute::Delivers).await, [40]);
 }
 
 async fn an_endpoint_that_catches_up_within_another_hour_causes_no_warning(open: &Open) {
@@ -108,7 +112,8 @@ async fn time_in_an_outage_of_ours_does_not_count_as_a_delay(open: &Open) {
     assert_eq!(warned(&fixture, 70, Minute::Rests).await, [0; 0]);
     // No process runs at all.
     fixture.advance(2 * HOUR);
-    assert_eq!(warned(&fixture, 30, Minute::Delivers).await, [21]);
+    // The first minute of the outage has counted, because no attempt was overdue yet.
+    assert_eq!(warned(&fixture, 30, Minute::Delivers).await, [20]);
 }
 
 async fn a_channel_that_answers_429_for_an_hour_causes_the_warning(open: &Open) {

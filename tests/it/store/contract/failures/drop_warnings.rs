@@ -80,7 +80,7 @@ async fn the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once(open
         fixture.store.enable_fully(&workspace, &endpoint, false).await.expect("enable");
         fixture.commit(&fixture.commit_of(&fixture.lease(&lane("ep_a")).await, Outcome::Delivered)).await;
         fixture.run_maintenance().await;
-        let loss = fixture.store.loss(&workspace, &endpoint).await.expect("loss").expect("a count");
+        let loss = fixture.endpoint(endpoint.as_str()).await.loss.expect("a count");
         assert_eq!((loss.events, loss.last_ms - loss.since_ms), (lost, lost * 1_000));
     }
 }
@@ -180,5 +180,5 @@ async fn drop_head(fixture: &StoreFixture) {
 }
 
 async fn lost(fixture: &StoreFixture) -> u64 {
-    fixture.store.loss(&ws("w"), &ep("ep_a")).await.expect("loss").map_or(0, |loss| loss.events)
+    fixture.endpoint("ep_a").await.loss.map_or(0, |loss| loss.events)
 }

@@ -100,7 +100,7 @@ async fn the_speed_of_a_postponed_endpoint_is_not_measured(open: &Open) {
     let (fixture, lease) = postponed(open, Policy::default()).await;
     let is_measured = async || {
         fixture.run_maintenance().await;
-        fixture.store.progress(&ws("w"), &ep("ep_a")).await.expect("progress").is_some()
+        fixture.store.progress(&ws("w"), &ep("ep_a")).await.expect("progress").is_some_and(|it| it.readings.is_some())
     };
     fixture.advance(10 * SECOND);
     assert!(!is_measured().await);

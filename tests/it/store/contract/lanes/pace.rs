@@ -1,5 +1,6 @@
 //! Pace: the configured rate of an endpoint, and the gentle start after it was enabled.
 
+use recadero_core::settings::pace::RampReason;
 use recadero_core::store::short_forms::ShortForms;
 use std::time::Duration;
 
@@ -253,8 +254,8 @@ async fn failures_at_the_lowest_pace_do_not_slow_down_a_gentle_start(open: &Open
     for _ in 0..3 {
         fixture.advance(committed_wait(fixture.fail(&fixture.lease(&nth(0)).await).await));
     }
-    let start = fixture.endpoint("ep_a").await.health.pace.start.expect("a gentle start");
-    assert_eq!((start.steady_until_ms, start.failures), (0, 0));
+    let start = fixture.endpoint("ep_a").await.health.pace.ramp.expect("a gentle start");
+    assert_eq!((start.steady_until_ms, start.reason), (0, RampReason::Enabled { halvings: 0 }));
     assert_eq!(attempts_per_second(&fixture, 4).await, [1, 2, 4, 8]);
 }
 

@@ -52,6 +52,8 @@ pub struct Speed {
     pub usable_lanes: u16,
     /// The limits of its batches.
     pub batch: Option<BatchLimits>,
+    /// How many waiting events share a request, at least 1.
+    pub events_per_request: u16,
     /// The usual duration of a request in microseconds, or 0 if too few were delivered.
     pub request_us: u64,
     /// The time between two requests that its rate or its receiver demands, or 0.
@@ -82,9 +84,7 @@ impl Speed {
             }
             _ => {}
         }
-        let is_limited_by_rate = self.interval_us > self.receiver_interval_us(self.lanes);
-        let may_be_higher = self.interval_us > self.chat_interval_us.unwrap_or(0);
-        if is_limited_by_rate && may_be_higher && self.obstacle.is_none() {
+        if self.is_limited_by_rate() && self.may_raise_rate() && self.obstacle.is_none() {
             remedies.push(Remedy::HigherRate);
         }
         remedies.push(Remedy::FewerEvents);
@@ -113,12 +113,29 @@ impl Speed {
         u64::from(lanes) * self.request_us <= timeout_ms * 1_000 / 2
     }
 
-    /// How long so many events take, in milliseconds, if batches are full. `None` if neither a rate nor the receiver's time is
-    /// known.
+    /// How long so many events take, in milliseconds. `None` if neither a rate nor the receiver's time is known.
     pub fn time_ms(&self, events: u64) -> Option<u64> {
-        let per_request = self.batch.map_or(1, |limits| u64::from(limits.max_events).max(1));
-        let interval_us = self.interval_us_with(self.lanes);
-        (interval_us > 0).then(|| events.div_ceil(per_request).saturating_mul(interval_us) / 1_000)
+        self.time_ms_at(self.interval_us_with(self.lanes), events)
+    }
+
+    /// How long they take at the rate or the found pace alone. `None` without both.
+    pub fn paced_time_ms(&self, events: u64) -> Option<u64> {
+        self.time_ms_at(self.interval_us, events)
+    }
+
+    /// Whether the rate or the found pace allows less than the receiver's time does.
+    pub fn is_limited_by_rate(&self) -> bool {
+        self.interval_us > self.receiver_interval_us(self.lanes)
+    }
+
+    /// Whether the endpoint's rate is lower than its chat service demands, if it has one.
+    pub fn may_raise_rate(&self) -> bool {
+        self.interval_us > self.chat_interval_us.unwrap_or(0)
+    }
+
+    fn time_ms_at(&self, interval_us: u64, events: u64) -> Option<u64> {
+        let requests = events.div_ceil(self.events_per_request.into());
+        (interval_us > 0).then(|| requests.saturating_mul(interval_us).div_ceil(1_000))
     }
 
     /// What becomes of a time with another number of lanes.
@@ -145,6 +162,7 @@ mod tests {
         lanes: 1,
         usable_lanes: 64,
         batch: None,
+        events_per_request: 1,
         request_us: 100_000,
         interval_us: 0,
         chat_interval_us: None,
@@ -201,6 +219,6 @@ mod tests {
     fn a_time_needs_a_rate_or_deliveries() {
         assert_eq!(Speed { request_us: 0, ..PLAIN }.time_ms(3_000), None);
         assert_eq!(Speed { request_us: 0, ..CHAT }.time_ms(3_000), Some(3_000_000));
-        assert_eq!(Speed { batch: Some(BatchLimits::default()), ..PLAIN }.time_ms(3_000), Some(3_000));
+        assert_eq!(Speed { events_per_request: 100, ..PLAIN }.time_ms(3_000), Some(3_000));
     }
 }

@@ -1,0 +1,24 @@
+-- Records the events that a bot filter has swallowed. The rules are those of `reporting::swallowed`.
+--@include lanes/queue dropped/drop_warnings
+--@records swallowed
+--@constants LOSS_PAUSE_MS
+
+-- The request had the head of the lane, and the followers of its batch.
+local function record_swallowed(lane, request)
+  local endpoint = lane.endpoint
+  local swallowed = read_swallowed(call('HGET', endpoint.key, 'swallowed'))
+  if swallowed.last_ms == 0 or now >= swallowed.last_ms + LOSS_PAUSE_MS then
+    swallowed.since_ms, swallowed.until_ms, swallowed.warned_ms = math.huge, 0, 0
+  end
+  for position = 0, request.batch and request.batch.followers or 0 do
+    local received_ms = read_metadata(waiting_metadata(lane, position)).at_ms
+    swallowed.since_ms = math.min(swallowed.since_ms, received_ms)
+    swallowed.until_ms = math.max(swallowed.until_ms, received_ms + 1)
+  end
+  swallowed.last_ms, swallowed.warned_ms = now, math.min(swallowed.warned_ms, now)
+  if DropWarnings.may_warn(swallowed.warned_ms) then
+    swallowed.warned_ms = now
+    DropWarnings.send(endpoint, 'swallowed', 'dropped', '')
+  end
+  call('HSET', endpoint.key, 'swallowed', pack_swallowed(swallowed))
+end
