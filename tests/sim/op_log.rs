@@ -198,6 +198,7 @@ async fn maintain(store: &dyn Store, partition: Partition) -> Result<Maintenance
         let step = store.maintain(partition, total.next).await?;
         step.dropped.into_iter().for_each(|dropped| dropped.add_to(&mut total.dropped));
         total.ready.extend(step.ready);
+        total.late.extend(step.late);
         total.eviction_candidates.extend(step.eviction_candidates);
         total.served_workspaces.extend(step.served_workspaces);
         total.paced_endpoints += step.paced_endpoints;
@@ -227,6 +228,7 @@ pub fn format_maintenance_step(reply: &Result<MaintenanceStep>) -> String {
     if let Ok(step) = &mut reply {
         step.ready.sort();
         step.ready.dedup();
+        step.late.sort();
         step.eviction_candidates.sort();
         // `maintain` does not add up the ages.
         (step.oldest_ms, step.oldest_enabled_ms) = (0, 0);

@@ -234,7 +234,7 @@ impl Sender for Client {
         });
         let answer = match status {
             Some(status) if behaviour == Behaviour::Challenges => {
-                AttemptResult::Response { status, excerpt: "Verify you are human".to_owned() }
+                AttemptResult::Response { status, excerpt: "<p>Verify you are human".to_owned() }
             }
             Some(status) => AttemptResult::Response { status, excerpt: String::new() },
             None if behaviour == Behaviour::RefusesConnections => {

@@ -58,7 +58,7 @@ pub struct Facts<'a> {
     pub conditions: ConditionCounts,
     /// Its recent loss.
     pub lost: Option<Lost>,
-    /// Its last replay.
+    /// Its last replay, which may have resent what was lost.
     pub replay: Option<Replay>,
     /// The endpoint that [had most of the failures](blame::culprit) that disabled it, unless that was deleted.
     pub culprit: Option<Endpoint>,
@@ -128,7 +128,7 @@ impl Report {
         let is_limited = state::is_limited(facts, &receiver, policy);
         let speed = speed::of(facts, is_limited);
         let delay = Delay::of(facts, &speed, is_limited);
-        let missing = Missing::of(facts);
+        let missing = Missing::of(facts, policy);
         let state = State::of(facts, &receiver, is_limited, delay.as_ref(), &missing);
         let mut report = Self {
             state,

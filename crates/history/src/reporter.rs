@@ -65,9 +65,6 @@ impl Reporter<'_> {
         }
         if let Some(loss) = endpoint.loss.filter(|loss| loss.is_recent(now_ms)) {
             facts.lost = Some(lost::read(store, policy, workspace, endpoint, loss).await);
-        }
-        let lacks_events = has_dropped || facts.lost.is_some() || endpoint.swallowed.is_some();
-        if lacks_events && (is_full || endpoint.disabled.is_none()) {
             facts.replay = store.replay(workspace, id).await.unwrap_or_default();
         }
         if !endpoint.config.conditions.is_empty() && endpoint.disabled.is_none() {

@@ -104,7 +104,14 @@ impl RedisStore {
         };
         let previous = self.stored_replay(workspace, endpoint).await?.filter(is_running).unwrap_or_default();
         let record = to_json_over(replay, previous.as_bytes()).into();
-        Ok(ReplayUpdate { version: replay.version, record, is_running: replay.state == ReplayState::Running })
+        let resent_ms = replay.resent_deliveries_ms();
+        Ok(ReplayUpdate {
+            version: replay.version,
+            record,
+            is_running: replay.state == ReplayState::Running,
+            resent_since_ms: resent_ms.start,
+            resent_until_ms: resent_ms.end,
+        })
     }
 
     async fn stored_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<String>> {

@@ -1,8 +1,9 @@
 //! All groups of texts, and the choice of a language.
 
 use recadero_core::attempts::remark::Remark;
+use recadero_core::report::next_step::NextStep;
 use recadero_core::settings::policy::MenuPath;
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Config, Endpoint};
 
 use crate::console::addresses::{Addresses, Confirmation};
 use crate::console::audit::Audit;
@@ -129,6 +130,23 @@ impl Texts {
         match locale {
             Locale::En => &ENGLISH,
             Locale::Es => &SPANISH,
+        }
+    }
+
+    /// The label of the console's button for a next step.
+    pub fn step_label(&self, step: NextStep, config: &Config) -> String {
+        match step {
+            NextStep::Test => self.webhooks.test.to_owned(),
+            NextStep::ChangeUrl if config.format.is_chat() => self.chat.change_url.to_owned(),
+            NextStep::ChangeUrl => self.repair.change_url.to_owned(),
+            NextStep::AcceptStatus(status) => (self.repair.accept)(status),
+            NextStep::ChangeFormat(format) => (self.chat.offer)(format.label()),
+            NextStep::FinishRotation => self.secret.finish_rotation.to_owned(),
+            NextStep::SetRate => self.repair.set_rate.to_owned(),
+            NextStep::LowerRate => self.repair.lower_rate.to_owned(),
+            NextStep::SpeedUp => self.speed_up.title.to_owned(),
+            NextStep::Enable => self.actions.enable.to_owned(),
+            NextStep::Resend => self.actions.resend.to_owned(),
         }
     }
 

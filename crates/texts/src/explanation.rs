@@ -66,7 +66,12 @@ impl Explanation {
     /// Explains the cause in an endpoint's report, if it has one.
     pub fn of_report(locale: Locale, report: &Report, config: &Config, policy: &Policy) -> Option<Self> {
         if let Some(attempt) = report.evidence() {
-            return Self::of_row(locale, &attempt.row, Some(config), policy);
+            let mut explanation = Self::of_row(locale, &attempt.row, Some(config), policy)?;
+            // The rotation has ended since.
+            if report.cause == Some(Cause::PreviousSecret) && report.next_step == Some(NextStep::Test) {
+                Texts::of(locale).repair.changed.clone_into(&mut explanation.action);
+            }
+            return Some(explanation);
         }
         let mut explanation = Self::of_cause(locale, report.cause?, None, policy);
         if report.next_step == Some(NextStep::LowerRate) {

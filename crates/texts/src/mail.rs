@@ -105,10 +105,10 @@ texts! {
                          eliminar los más antiguos. Podríamos eliminar más.",
                 }
                 Occasion::Swallowed => {
-                    en: "On {at}, a bot filter began to answer for this webhook in {workspace}. Those events count as \
-                         delivered, but probably did not arrive.",
-                    es: "El {at}, un filtro de bots empezó a responder por este webhook de {workspace}. Esos eventos \
-                         cuentan como entregados, pero es probable que no llegaran.",
+                    en: "On {at}, this webhook in {workspace} got an answer that shows that its event probably did not \
+                         arrive. Such events count as delivered, so they are not retried.",
+                    es: "El {at}, este webhook de {workspace} recibió una respuesta que indica que su evento probablemente \
+                         no llegó. Esos eventos cuentan como entregados, así que no se reintentan.",
                 }
             }
         }

@@ -146,6 +146,12 @@ async fn search(
             let endpoint = Record::parse(record.raw("endpoint").context(OTHER_RELEASE)?.as_bytes())?;
             found.endpoints.push(endpoint.with("workspace", &record.text("workspace")));
         }
+        let has_no_reports = found.endpoints.last().is_some_and(|endpoint| endpoint.raw("report").is_none());
+        if has_no_reports && page.records.len() == FOUND_MAX {
+            bail!(
+                "the API is of an earlier release, and returns only {FOUND_MAX} endpoints; use the command of that release"
+            );
+        }
         cursor = page.next_cursor;
         if cursor.is_none() {
             break;

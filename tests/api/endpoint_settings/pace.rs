@@ -266,7 +266,7 @@ async fn a_rate_is_advised_if_no_pace_is_found(kind: StoreKind) {
         assert_eq!(health["state"], state);
         assert!(health["detail"].as_str().unwrap().ends_with("set a rate that the receiver allows"), "{health}");
         let page = browser.get(&path.replace("/v1", "/console")).await.text;
-        assert!(page.contains("maximum rate to the limit of the receiving application"), "{page}");
+        assert!(page.contains("maximum rate a little below the limit of the receiving application"), "{page}");
     }
 }
 

@@ -9,7 +9,7 @@ use crate::faults::installation::{Installation, create_endpoint, metric, set_pla
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::{PARTITIONS, Process, run};
-use crate::rig::receiver::Receiver;
+use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
 use crate::service::TIMEOUT;
@@ -80,6 +80,29 @@ async fn an_address_for_notices_is_refused_until_the_storage_format_is_9() {
     assert!(status == 409 && problem["detail"].as_str().unwrap().contains("storage format 9"), "{problem}");
     assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
     until("the request is accepted", TIMEOUT, async || add().await.0 == 200).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn staff_see_an_endpoint_that_dropped_its_event_in_format_8_once_the_format_is_9() {
+    let (redis, rabbit, installation) = start().await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "8", "partitions", &PARTITIONS]).await;
+    let process = installation.clone().with("RECADERO_RETRY_DELAYS", "100ms").serve().await;
+    let receiver = Receiver::ok().await;
+    receiver.respond_with(|_| Response::status(500));
+    set_plan(&process, "acme").await;
+    let id = create_endpoint(&process, "acme", &receiver.url(), 1).await;
+    Publisher::connect(rabbit.url()).await.event("message.sent", "acme", "e1", b"{}").await;
+    let get = async |path: &str| process.api("GET", path, None).await.1;
+    let path = format!("/v1/workspaces/acme/endpoints/{id}");
+    until("the event is dropped", TIMEOUT, async || get(&path).await["dropped"]["events"] == 1).await;
+    // A process of 0.6.0 would not remove a deleted endpoint from that set.
+    let sets: Vec<String> = redis::from_redis_value(redis.cli(&["KEYS", "*troubled"]).await).unwrap();
+    assert_eq!(sets, [""; 0]);
+
+    assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
+    let is_listed = async || get("/v1/endpoints").await["data"][0]["endpoint"]["id"] == id;
+    until("maintenance has found the endpoint", TIMEOUT, is_listed).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -226,6 +226,9 @@ async fn staff_see_every_quiet_webhook_that_has_dropped_an_event_and_every_disab
         assert_eq!(rows, expected, "{start}");
     }
     customer.reads(&["host-0.example : 40", "HTTP 503 : 35"], &["All webhooks are working"]);
+    // A count says how many rows its link leads to.
+    customer.open("/console/trouble?list=disabled").await;
+    customer.reads(&["host-0.example : 20"], &["HTTP 503 : 35"]);
 
     let lines = async |arguments: &[&str]| {
         customer.site.output(&[&["endpoints", "list", "--json"], arguments].concat()).await.lines().count()

@@ -40,6 +40,10 @@ pub async fn compare(site: &impl FrontEnds, workspace: &str, id: &str, runs_comm
     let list = site.read(&format!("/console/workspaces/{workspace}?query={id}")).await.1;
     let in_list = between(&list, "<td class=\"status\">", "</td>").next().unwrap();
     claims.push(("the list has the state", in_list.contains(&format!("state {state}\"")), in_list.to_owned()));
+    // By rule 9, the button of a disabled webhook is *Enable*.
+    let actions = text(between(&list, "<td class=\"acts\"", "<details").next().unwrap());
+    let has_step = step.is_empty() || buttons_of(step).iter().any(|it| actions.contains(it));
+    claims.push(("the list's button is the next step", has_step || endpoint["status"] != "enabled", actions));
     if has_failed_attempt && state != "healthy" || state.starts_with("disabled") || state == "dropped" {
         let staff = site.read("/console/trouble").await.1;
         let link = format!("/endpoints/{id}\"");

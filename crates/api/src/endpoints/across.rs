@@ -49,7 +49,7 @@ enum Order {
 
 /// List endpoints of all workspaces
 ///
-/// Lists the endpoints that need attention. With the order `failing` and without `query`, the pages cover all of them.
+/// Lists the endpoints that fail or are disabled. With the order `failing` and without `query`, the pages cover all of them.
 /// Otherwise there is one page. Backlogs are compared as of the last maintenance, which is a few seconds ago.
 /// Requires an admin token or a staff token.
 #[utoipa::path(

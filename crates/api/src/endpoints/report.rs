@@ -81,8 +81,8 @@ pub struct ReportView {
     /// What the owner should do next: `test`, `change_url`, `accept_status`, `change_format`, `finish_rotation`, `set_rate`,
     /// `lower_rate`, `speed_up`, `enable` or `resend`. Null if there is nothing to do.
     next_step: Option<&'static str>,
-    /// When the events were received that a bot filter has answered with 200. They count as delivered. It is returned for seven
-    /// days, or until a replay has covered the period.
+    /// When the events were received that got 200 with the challenge of a bot filter or the error of a chat service. They
+    /// count as delivered. It is returned for seven days, or until a replay has covered the period.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     swallowed: Option<SwallowedView>,

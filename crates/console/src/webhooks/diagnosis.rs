@@ -96,7 +96,7 @@ impl Diagnosis {
             (None, State::Limited { .. }) => self.action = Some(page.texts.overview.limited_changed.to_owned()),
             // Its button has its own words.
             (Some(NextStep::AcceptStatus(_)), _) if page.may_write() => {}
-            (Some(NextStep::Test), _) => {
+            (Some(NextStep::Test), _) if report.cause != Some(Cause::PreviousSecret) => {
                 let is_changed = report.receiver.verdict == Verdict::Untested;
                 self.action = Some(if is_changed { format!("{action} {}", texts.changed) } else { action });
                 self.link = page.may_choose_urls().then(|| (texts.change_url.to_owned(), format!("{path}/edit#url")));

@@ -5,8 +5,9 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::report::next_step::NextStep;
 use recadero_core::report::state::StateName;
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Config, Endpoint};
 
 use crate::layout::page::Page;
 use crate::texts::{Text, Texts};
@@ -131,6 +132,8 @@ pub struct EndpointActions {
     has_enable: bool,
     /// Whether the page is the one that sends test events.
     has_test: bool,
+    /// The label of a next step whose button is on the overview. It takes the place of *Test*.
+    step: Option<String>,
 }
 
 /// The template escapes its values.
@@ -149,6 +152,13 @@ impl EndpointActions {
             is_paused: endpoint.paused,
             has_enable: false,
             has_test: false,
+            step: None,
         })
+    }
+
+    /// The actions of a row in a list, where the button leads to the next step.
+    pub fn leading_to(self, next_step: Option<NextStep>, config: &Config) -> Self {
+        let step = next_step.filter(|step| *step != NextStep::Test);
+        Self { step: step.map(|step| self.texts.step_label(step, config)), ..self }
     }
 }

@@ -188,7 +188,8 @@ async fn row(service: &Service, page: &Page, workspace: &WorkspaceId, endpoint: 
         is_urgent: report.state.name() == StateName::DisabledAutomatically,
         undelivered: Undelivered::of(&endpoint, service.now_ms()),
         chart: chart::small(texts, &hours),
-        actions: EndpointActions::of(page, workspace, &endpoint, FROM_LIST_QUERY),
+        actions: EndpointActions::of(page, workspace, &endpoint, FROM_LIST_QUERY)
+            .map(|actions| actions.leading_to(report.next_step, &endpoint.config)),
     })
 }
 

@@ -15,8 +15,9 @@ use crate::widgets::timestamp::Timestamp;
 #[derive(Default)]
 pub struct Missing {
     pub lost: Option<LostNote>,
-    /// Says which events a bot filter has swallowed.
-    pub swallowed: Option<String>,
+    /// The beginning and the end of the period of the swallowed events.
+    pub swallowed: Option<(Timestamp, Timestamp)>,
+    pub has_only_latest: bool,
     /// An endpoint has one replay at a time, so there is no button while one runs.
     pub button: Option<SendAgain>,
 }
@@ -33,7 +34,7 @@ pub struct LostNote {
 impl Missing {
     pub fn of(page: &Page, at: &EndpointPath, endpoint: &Endpoint, report: &Report) -> Self {
         let (texts, lacking) = (&page.texts.overview, &report.missing);
-        let mut missing = Self::default();
+        let mut missing = Self { has_only_latest: lacking.has_only_latest, ..Self::default() };
         let needs_repair = endpoint.disabled.is_some() || report.next_step.is_some_and(NextStep::is_repair);
         let mut lost_since_ms = None;
         if let Some(lost) = lacking.lost {
@@ -49,9 +50,7 @@ impl Missing {
             };
             missing.lost = Some(LostNote::new(page, &lost, way_back));
         }
-        let time = |at_ms| Timestamp(at_ms).text();
-        missing.swallowed =
-            lacking.swallowed_ms.as_ref().map(|ms| (texts.swallowed_events)(&time(ms.start), &time(ms.end)));
+        missing.swallowed = lacking.swallowed_ms.as_ref().map(|ms| (Timestamp(ms.start), Timestamp(ms.end)));
         if !lacking.is_resending && may_resend(page, endpoint) {
             let path = format!("{}{}", page.base(), endpoint_path(at));
             let offer = offer(page, endpoint, lost_since_ms).or_else(|| offer_swallowed(page, report));

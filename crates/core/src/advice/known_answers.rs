@@ -188,14 +188,20 @@ pub fn is_unsupported_chat(url: &str) -> bool {
     UNSUPPORTED_CHATS.iter().any(|(host, path)| url.host_str() == Some(host) && url.path().starts_with(path))
 }
 
+/// Whether an answer shows that its event has not arrived, whatever its status. Each delivery asks this, so only a body with
+/// a field such as `errcode` is looked up.
+pub fn is_swallowing(exchange: &Exchange<'_>) -> bool {
+    is_challenge(exchange) || exchange.body.contains("code\"") && look_up(exchange) == Cause::UnsupportedChat
+}
+
 /// Whether a bot filter has answered with a challenge for browsers. Ordinary pages have captchas in their forms, so that word
-/// counts only in a 202, with which filters hide from bots. JSON can quote an event with any words.
+/// counts only in a 202, with which filters hide from bots. JSON, and plain text with a 200, can quote an event with any words.
 pub fn is_challenge(exchange: &Exchange<'_>) -> bool {
     if CHALLENGE_HEADERS.iter().any(|name| header(exchange.headers, name).is_some()) {
         return true;
     }
     let body = exchange.body.trim_start();
-    if body.starts_with(['{', '[', '"']) {
+    if body.starts_with(['{', '[', '"']) || exchange.status == Some(200) && !body.starts_with('<') {
         return false;
     }
     let body = body.to_ascii_lowercase();

@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use super::Facts;
 use crate::reporting::loss::Loss;
-use crate::reporting::swallowed::Swallowed;
-use crate::store::replays::{Replay, ReplayFilter, ReplayState};
+use crate::settings::policy::Policy;
+use crate::store::replays::{Replay, ReplayState};
 
 /// What a receiver lacks.
 #[derive(Clone, Debug)]
@@ -16,8 +16,10 @@ pub struct Missing {
     pub lost: Option<Lost>,
     /// Whether the last replay has resent those of them that the archive has.
     pub is_lost_resent: bool,
-    /// When the events were received that a bot filter has swallowed lately, unless the last replay has resent them.
+    /// When the events were received that were [swallowed](crate::reporting::swallowed) lately, and not resent.
     pub swallowed_ms: Option<Range<u64>>,
+    /// Whether only the latest delivered events can be resent, because there is no archive.
+    pub has_only_latest: bool,
     /// Whether a replay is running.
     pub is_resending: bool,
 }
@@ -36,15 +38,16 @@ pub struct Lost {
 }
 
 impl Missing {
-    pub(super) fn of(facts: &Facts<'_>) -> Self {
+    pub(super) fn of(facts: &Facts<'_>, policy: &Policy) -> Self {
         let Facts { endpoint, lost, replay, .. } = facts;
         let swallowed = endpoint.swallowed.filter(|swallowed| swallowed.is_recent(facts.now_ms));
         Self {
             dropped: endpoint.dropped.missed(),
             lost: *lost,
             is_lost_resent: lost.zip(replay.as_ref()).is_some_and(|(lost, replay)| lost.is_resent_by(replay)),
-            swallowed_ms: swallowed.and_then(|swallowed| not_resent(swallowed, replay.as_ref())),
-            is_resending: replay.as_ref().is_some_and(|replay| replay.state == ReplayState::Running),
+            swallowed_ms: swallowed.map(|swallowed| swallowed.since_ms..swallowed.until_ms),
+            has_only_latest: policy.archive.is_none(),
+            is_resending: endpoint.is_replaying,
         }
     }
 
@@ -74,23 +77,7 @@ impl Lost {
     pub fn is_resent_by(&self, replay: &Replay) -> bool {
         let filter = &replay.filter;
         let covers_period = filter.period().contains(&self.since_ms) && filter.period().contains(&self.loss.last_ms);
-        let takes_drops = filter.dropped != Some(false) && takes_any_event(filter);
+        let takes_drops = filter.dropped != Some(false) && filter.takes_any_event();
         replay.state == ReplayState::Done && filter.archive && takes_drops && covers_period
     }
-}
-
-/// The part of the period that a replay has not covered.
-fn not_resent(swallowed: Swallowed, replay: Option<&Replay>) -> Option<Range<u64>> {
-    let mut period = swallowed.since_ms..swallowed.until_ms;
-    if let Some(Replay { state: ReplayState::Done, filter, created_ms, .. }) = replay {
-        let has_beginning = filter.period().contains(&period.start);
-        if has_beginning && filter.dropped != Some(true) && takes_any_event(filter) {
-            period.start = period.start.max(filter.period().end.min(*created_ms));
-        }
-    }
-    (!period.is_empty()).then_some(period)
-}
-
-fn takes_any_event(filter: &ReplayFilter) -> bool {
-    filter.reason.is_none() && filter.contact.is_none() && filter.event_types.is_empty() && !filter.missed
 }

@@ -294,6 +294,8 @@ pub struct Endpoint {
     pub last_test: Option<Attempt>,
     /// Whether the head of any lane has failed, and is being retried.
     pub has_retrying_lane: bool,
+    /// Whether a replay of its events is running.
+    pub is_replaying: bool,
     /// What is remembered of its receiver's 429s.
     pub throttling: Throttling,
     /// The failures in the error quota at the moment when that disabled it, by endpoint in the order of ids. It is empty if the
@@ -303,7 +305,7 @@ pub struct Endpoint {
     pub dropped: DroppedSummary,
     /// What it has lost in its last outage with a loss.
     pub loss: Option<Loss>,
-    /// What a bot filter has last swallowed.
+    /// The events that were swallowed, and not resent.
     pub swallowed: Option<Swallowed>,
     /// The rule that is in force: its own, or the operator's.
     pub on_exhausted: OnExhausted,

@@ -28,7 +28,8 @@ pub trait ReplayStore: Send + Sync {
     async fn replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Replay>>;
 
     /// Stores a replay. Returns `false` and changes nothing if the endpoint does not exist, or if the version is not the
-    /// next one. The first replay of an endpoint has version 1.
+    /// next one. The first replay of an endpoint has version 1. One that is done
+    /// [shortens the period](crate::reporting::swallowed::Swallowed::after_resend) of swallowed events.
     async fn put_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, replay: &Replay) -> Result<bool>;
 
     /// Returns the endpoints of these partitions with a running replay, in no particular order.
@@ -98,6 +99,15 @@ pub struct Replay {
 }
 
 impl Replay {
+    /// The period whose delivered events it has all resent, in Unix milliseconds. It is empty until the replay is done.
+    pub fn resent_deliveries_ms(&self) -> Range<u64> {
+        let filter = &self.filter;
+        if self.state != ReplayState::Done || filter.dropped == Some(true) || !filter.takes_any_event() {
+            return 0..0;
+        }
+        filter.period().start..filter.period().end.min(self.created_ms)
+    }
+
     /// The replay once it has examined all events of the store: it is done, or goes on with the archive.
     #[must_use]
     pub fn after_the_store(self) -> Self {
@@ -155,6 +165,11 @@ impl ReplayFilter {
     /// When the events were received, in Unix milliseconds.
     pub fn period(&self) -> Range<u64> {
         self.since_ms.unwrap_or(0)..self.until_ms.unwrap_or(u64::MAX)
+    }
+
+    /// Whether it selects events only by their time and their state.
+    pub fn takes_any_event(&self) -> bool {
+        self.reason.is_none() && self.contact.is_none() && self.event_types.is_empty() && !self.missed
     }
 
     /// The filter of the events that come from the archive, if any do.

@@ -222,7 +222,7 @@ impl JournalStore for MemoryStore {
             if !endpoint.is_next_replay(replay) || !has_room {
                 return Ok(None);
             }
-            endpoint.replay = Some(replay.clone());
+            endpoint.save_replay(replay);
         }
         let mut ready = Vec::new();
         let were_missed = request.replay.as_ref().is_some_and(|replay| replay.filter.missed);

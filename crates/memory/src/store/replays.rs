@@ -20,7 +20,7 @@ impl ReplayStore for MemoryStore {
         let Some((endpoint, _)) = state.change_endpoint(workspace, endpoint) else { return Ok(false) };
         let is_next = endpoint.is_next_replay(replay);
         if is_next {
-            endpoint.replay = Some(replay.clone());
+            endpoint.save_replay(replay);
         }
         Ok(is_next)
     }

@@ -77,6 +77,7 @@ impl<'a> WhatToDo<'a> {
                 Some(texts.repair.check_test.to_owned())
             }
             Some(NextStep::AcceptStatus(_)) => Some(texts.repair.check_events.to_owned()),
+            Some(NextStep::FinishRotation) => Some(texts.repair.check_secret.to_owned()),
             _ if self.report.state == State::Behind => None,
             _ => Some(explanation.action.clone()),
         }
@@ -94,7 +95,7 @@ impl<'a> WhatToDo<'a> {
         if self.endpoint.disabled.is_some() {
             self.say_enabling(all_texts, &mut say);
         } else if let Some(step) = self.repair() {
-            say(&(texts.select)(&self.label(all_texts, step)));
+            say(&(texts.select)(&all_texts.step_label(step, &self.endpoint.config)));
             if missing.dropped > 0 && self.report.is_under_repair() {
                 say(texts.dropped_after_test);
             } else if missing.swallowed_ms.is_some() {
@@ -156,7 +157,7 @@ impl<'a> WhatToDo<'a> {
             _ if self.occasion == Occasion::Manual => say(texts.enable_if_unintended),
             Some(NextStep::Enable) if has_answer => say(texts.enable),
             Some(step) if step.is_repair() && step != NextStep::Test => {
-                say(&(texts.select)(&self.label(all_texts, step)));
+                say(&(texts.select)(&all_texts.step_label(step, &self.endpoint.config)));
                 say(texts.leads_to_enable);
             }
             _ => {
@@ -174,23 +175,6 @@ impl<'a> WhatToDo<'a> {
         }
         if self.occasion == Occasion::Exhausted {
             say(texts.or_skip);
-        }
-    }
-
-    /// The label that the console's button has for a step.
-    fn label(&self, texts: &Texts, step: NextStep) -> String {
-        match step {
-            NextStep::Test => texts.webhooks.test.to_owned(),
-            NextStep::ChangeUrl if self.endpoint.config.format.is_chat() => texts.chat.change_url.to_owned(),
-            NextStep::ChangeUrl => texts.repair.change_url.to_owned(),
-            NextStep::AcceptStatus(status) => (texts.repair.accept)(status),
-            NextStep::ChangeFormat(format) => (texts.chat.offer)(format.label()),
-            NextStep::FinishRotation => texts.secret.finish_rotation.to_owned(),
-            NextStep::SetRate => texts.repair.set_rate.to_owned(),
-            NextStep::LowerRate => texts.repair.lower_rate.to_owned(),
-            NextStep::SpeedUp => texts.speed_up.title.to_owned(),
-            NextStep::Enable => texts.actions.enable.to_owned(),
-            NextStep::Resend => texts.actions.resend.to_owned(),
         }
     }
 

@@ -1,13 +1,15 @@
--- Records the events that a bot filter has swallowed. The rules are those of `reporting::swallowed`.
+-- Records the events that were swallowed. The rules are those of `reporting::swallowed`.
 --@include lanes/queue dropped/drop_warnings
 --@records swallowed
---@constants LOSS_PAUSE_MS
+--@constants SHOWN_FOR_MS
 
 -- The request had the head of the lane, and the followers of its batch.
 local function record_swallowed(lane, request)
+  -- A process of 0.6.0 would word the warning as one of dropped events, and its resends would not end the period.
+  if policy.has_reports == 0 then return end
   local endpoint = lane.endpoint
   local swallowed = read_swallowed(call('HGET', endpoint.key, 'swallowed'))
-  if swallowed.last_ms == 0 or now >= swallowed.last_ms + LOSS_PAUSE_MS then
+  if swallowed.last_ms == 0 or now >= swallowed.last_ms + SHOWN_FOR_MS then
     swallowed.since_ms, swallowed.until_ms, swallowed.warned_ms = math.huge, 0, 0
   end
   for position = 0, request.batch and request.batch.followers or 0 do

@@ -1,7 +1,7 @@
 -- Reads endpoints.
 --
 --@flags no-writes
---@keys partition key
+--@keys partition key replaying
 --@keys workspace key configs
 --@keys endpoint key log dropped_by_time
 --@keys lane queue
@@ -57,6 +57,7 @@ local function view(endpoint)
     disabled_reason = disabled_reason, disabled_ms = disabled_ms, quota_shares = quota_shares,
     last_attempt = newest or last_attempt, last_test = not newest and last_test(endpoint),
     throttling = throttling, loss = loss, swallowed = swallowed, has_retrying_lane = has_retrying_lane(endpoint),
+    is_replaying = redis.pcall('SISMEMBER', endpoint.workspace.partition.replaying, endpoint_path(endpoint)) == 1,
     oldest_ms = oldest_event_ms(endpoint), next_probe_ms = next_probe_ms(endpoint), dropped = dropped_summary(endpoint),
   }
 end

@@ -139,6 +139,7 @@ fn read_endpoint(rows: &LogRows<'_>, reply: &EndpointReply, is_paused: bool, pol
         last_attempt: row(&reply.last_attempt)?,
         last_test: row(&reply.last_test)?,
         has_retrying_lane: reply.has_retrying_lane,
+        is_replaying: reply.is_replaying,
         quota_shares,
         throttling: throttling
             .map(|ThrottlingRecord { at_ms, pause_ms, halvings }| Throttling { at_ms, pause_ms, halvings })

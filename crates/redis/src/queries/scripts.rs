@@ -116,6 +116,7 @@ replies! {
         loss: Vec<u8>,
         swallowed: Vec<u8>,
         has_retrying_lane: bool,
+        is_replaying: bool,
         /// When its oldest event was received, and when the prober's next attempt is due; or 0.
         oldest_ms: u64,
         next_probe_ms: u64,

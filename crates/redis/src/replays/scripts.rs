@@ -30,6 +30,9 @@ arguments! {
         /// As JSON.
         record: Bytes,
         is_running: bool,
+        /// As in `Replay::resent_deliveries_ms`.
+        resent_since_ms: u64,
+        resent_until_ms: u64,
     }
 }
 

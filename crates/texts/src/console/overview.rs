@@ -35,13 +35,17 @@ texts! {
             en: "The settings have changed since. The next attempts show whether that helps.",
             es: "Los ajustes han cambiado desde entonces. Los próximos intentos mostrarán si ha servido.",
         }
-        /// With the first and the last time at which such an event was received.
-        swallowed_events(since: &str, until: &str) {
-            en: format!("A bot filter answered in place of your application to events from {since} to {until}. They count \
-                         as delivered, but probably did not arrive. A resend also repeats any of that time that did."),
-            es: format!("Un filtro de bots respondió en lugar de tu aplicación a eventos de entre {since} y {until}. \
-                         Cuentan como entregados, pero es probable que no llegaran. Al reenviarlos, también se repiten \
-                         los de ese periodo que sí llegaron."),
+        swallowed_events {
+            en: "Some events count as delivered, but the answers show that they probably did not arrive. A resend includes \
+                 all events of that period, so your server may get a few twice.",
+            es: "Algunos eventos cuentan como entregados, pero las respuestas indican que probablemente no llegaron. El \
+                 reenvío incluye todos los eventos de ese periodo, así que tu servidor podría recibir alguno dos veces.",
+        }
+        swallowed_period { en: "Period", es: "Periodo" }
+        only_latest_stored {
+            en: "Only the latest events are still stored. If the resend has fewer than you lack, get the others in another way.",
+            es: "Solo se conservan los últimos eventos. Si el reenvío incluye menos de los que te faltan, obtén los demás \
+                 por otra vía.",
         }
         resend_swallowed { en: "Resend the events that did not arrive", es: "Reenviar los eventos que no llegaron" }
         /// The webhook works, but has dropped events.
@@ -178,6 +182,10 @@ texts! {
         changed {
             en: "The settings have changed since the last failure. Test whether that has helped.",
             es: "Los ajustes han cambiado desde el último fallo. Haz una prueba para ver si ha servido.",
+        }
+        check_secret {
+            en: "Check that your server has the new secret.",
+            es: "Comprueba que tu servidor tiene el secreto nuevo.",
         }
         changed_since_test {
             en: "The settings have changed since the last test. Test again.",

@@ -560,12 +560,14 @@ texts! {
                     en: [
                         "Your server answered 429: it gets more requests than it allows.",
                         "Events probably arrive faster than its rate limit permits, or its allowance is used up.",
-                        "Set the webhook's maximum rate to the limit of the receiving application, or raise that limit.",
+                        "Set the webhook's maximum rate a little below the limit of the receiving application, or raise \
+                         that limit.",
                     ],
                     es: [
                         "Tu servidor respondió 429: recibe más solicitudes de las que admite.",
                         "Es probable que los eventos lleguen más rápido de lo que permite, o que su cupo se haya agotado.",
-                        "Ajusta el ritmo máximo del webhook al límite de la aplicación que los recibe o aumenta ese límite.",
+                        "Fija el ritmo máximo del webhook un poco por debajo del límite de la aplicación que los recibe o \
+                         aumenta ese límite.",
                     ],
                 }
                 Cause::SharedQuota => {

@@ -1,17 +1,19 @@
 //! The records of replays, and the events that can be resent.
 
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::lease::Commit;
+use recadero_core::store::lease::{Claim, Commit};
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
-use crate::store::store_fixture::{StoreFixture, contact, ep, expect_next, failed, lane, partition_of, ws};
+use crate::store::store_fixture::{HOUR, StoreFixture, contact, ep, expect_next, failed, lane, partition_of, ws};
 
 promises! {
     a_replay_is_only_replaced_by_its_next_version,
     running_replays_are_found_by_partition,
+    swallowed_events_are_remembered_until_a_replay_has_resent_them,
     dropped_and_delivered_events_can_be_resent_in_the_order_of_their_numbers,
 }
 
@@ -41,6 +43,38 @@ async fn a_replay_is_only_replaced_by_its_next_version(open: &Open) {
     assert_eq!(fixture.store.replay(&ws("w"), &ep("ep_a")).await.expect("replay"), Some(new_replay(2)));
     let unknown = fixture.store.put_replay(&ws("w"), &ep("ep_none"), &new_replay(1)).await;
     assert!(!unknown.expect("put"), "the endpoint does not exist");
+}
+
+async fn swallowed_events_are_remembered_until_a_replay_has_resent_them(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    let mut times = Vec::new();
+    for (id, answer) in [("e1", "<p>Verify you are human"), ("e2", r#"{"code":19002,"msg":"msg_type need"}"#)] {
+        // A quiet weekend does not end the period.
+        fixture.advance(60 * HOUR);
+        times.push(fixture.now_ms());
+        fixture.publish(&[id]).await;
+        let Claim::Leased(lease) = fixture.claim(&lane("ep_a")).await else { panic!("the lane is due") };
+        let mut commit = fixture.commit_of(&lease, Outcome::Delivered);
+        let row = std::sync::Arc::make_mut(&mut commit.row);
+        (row.status, row.excerpt) = (Some(200), answer.to_owned());
+        fixture.commit(&commit).await;
+    }
+    let [first_ms, second_ms] = times[..] else { panic!("two events") };
+    let end_ms = second_ms + 1;
+    for (version, state, resent_ms, left_ms) in [
+        (1, ReplayState::Running, first_ms..end_ms, Some(first_ms..end_ms)),
+        (2, ReplayState::Done, second_ms..end_ms, Some(first_ms..end_ms)),
+        (3, ReplayState::Done, first_ms..second_ms, Some(second_ms..end_ms)),
+        (4, ReplayState::Done, second_ms..end_ms, None),
+        (5, ReplayState::Done, 0..1, None),
+    ] {
+        let filter =
+            ReplayFilter { since_ms: Some(resent_ms.start), until_ms: Some(resent_ms.end), ..ReplayFilter::default() };
+        let replay = Replay { state, filter, created_ms: end_ms, ..new_replay(version) };
+        assert!(fixture.store.put_replay(&ws("w"), &ep("ep_a"), &replay).await.expect("put"));
+        let swallowed = fixture.endpoint("ep_a").await.swallowed;
+        assert_eq!(swallowed.map(|it| it.since_ms..it.until_ms), left_ms, "replay {version}");
+    }
 }
 
 async fn running_replays_are_found_by_partition(open: &Open) {

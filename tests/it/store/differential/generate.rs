@@ -705,7 +705,7 @@ impl Generator {
                 status,
                 // A bot filter answers for every seventh event.
                 excerpt: if lease.seq.is_multiple_of(7) {
-                    "Verify you are human"
+                    "<p>Verify you are human"
                 } else {
                     "sí\n\"quoted\" \u{0} text"
                 }

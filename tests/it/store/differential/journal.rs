@@ -16,6 +16,9 @@ use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use crate::store::backends::PARTITIONS;
 use crate::store::contract::replays::new_replay;
 
+/// A time after every run, so that a replay covers the events that were swallowed.
+const LATER_MS: u64 = 4_000_000_000_000;
+
 #[derive(Clone, Debug)]
 pub enum JournalOp {
     Read(Partition),
@@ -143,7 +146,12 @@ impl Parts {
                 let request = ArchivedResend {
                     events: events.clone(),
                     erased_ms: erased_ms + u64::from(!knows_erasures),
-                    replay: replay.map(|ahead| Replay { state, filter, ..new_replay(version + ahead) }),
+                    replay: replay.map(|ahead| Replay {
+                        state,
+                        filter,
+                        created_ms: LATER_MS,
+                        ..new_replay(version + ahead)
+                    }),
                 };
                 let mut ready = journal.resend_archived(workspace, endpoint, &request).await.expect("resend_archived");
                 ready.iter_mut().for_each(|lanes| lanes.sort());

@@ -195,16 +195,15 @@ impl Selection {
     }
 
     pub fn count_causes(&self, texts: &Texts, path: &str, entries: &[Entry]) -> Vec<Count> {
-        self.count(
-            texts.attention.others,
-            path,
-            Criterion::Cause,
-            entries.iter().filter_map(|entry| entry.cause.clone()),
-        )
+        let any_cause = Self { cause: String::new(), ..self.clone() };
+        let causes = entries.iter().filter(|entry| any_cause.matches(entry)).filter_map(|entry| entry.cause.clone());
+        self.count(texts.attention.others, path, Criterion::Cause, causes)
     }
 
     pub fn count_hosts(&self, texts: &Texts, path: &str, entries: &[Entry]) -> Vec<Count> {
-        let hosts = entries.iter().map(|entry| (entry.host.clone(), entry.host.clone()));
+        let any_host = Self { host: String::new(), ..self.clone() };
+        let selected = entries.iter().filter(|entry| any_host.matches(entry));
+        let hosts = selected.map(|entry| (entry.host.clone(), entry.host.clone()));
         self.count(texts.attention.others, path, Criterion::Host, hosts)
     }
 

@@ -131,6 +131,7 @@ fn a_delivery_to_something_that_swallows_events_needs_a_repair() {
         (SCRIPT, 302, TO_OUTPUT, PAGE, Cause::Delivered),
         (trial, 200, "", r#"{"message":"Workflow was started"}"#, Cause::TrialUrl),
         (trial, 200, "", "ok", Cause::Delivered),
+        (SERVER, 200, "", r#"Received: {"text":"Verify you are human"}"#, Cause::Delivered),
         (SERVER, 200, "", "<html>Please wait while your request is being verified", Cause::BotFilter),
         ("https://oapi.dingtalk.com/robot/send", 200, "", r#"{"errcode":40035}"#, Cause::UnsupportedChat),
         ("https://oapi.dingtalk.com/robot/send", 200, "", r#"{"errcode":0}"#, Cause::Delivered),

@@ -356,12 +356,13 @@ impl Given {
             gaps: Vec::new(),
             selection: Selection::default(),
         });
+        let resent_ms = self.replay.as_ref().unwrap().resent_deliveries_ms();
+        self.endpoint.swallowed = self.endpoint.swallowed.and_then(|swallowed| swallowed.after_resend(&resent_ms));
         self
     }
 
     pub fn resending(mut self) -> Self {
-        self = self.replayed(HOUR, 0);
-        self.replay.as_mut().unwrap().state = ReplayState::Running;
+        self.endpoint.is_replaying = true;
         self
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Follower, Lease, Pool, ReadAhead, Token};
+use crate::advice::cause::Exchange;
 use crate::advice::known_answers;
 use crate::attempts::attempt::{FailureReason, Outcome};
 use crate::attempts::batch::{BatchVerdict, SentBatch};
@@ -175,9 +176,10 @@ impl Commit {
         self.config.format.is_chat() && self.row.status == Some(429)
     }
 
-    /// Whether it counts as delivered, although a bot filter has answered with its challenge.
+    /// Whether it counts as delivered, although the answer shows that the event has not arrived.
     pub fn is_swallowed(&self) -> bool {
-        self.outcome == Outcome::Delivered && known_answers::is_challenge(&self.row.exchange())
+        let exchange = Exchange { url: &self.config.url, ..self.row.exchange() };
+        self.outcome == Outcome::Delivered && known_answers::is_swallowing(&exchange)
     }
 
     /// If the receiver has answered 429: for how long that pauses the endpoint.

@@ -30,6 +30,7 @@ impl Endpoint {
             last_attempt: None,
             last_test: None,
             has_retrying_lane: false,
+            is_replaying: false,
             throttling: Throttling::default(),
             quota_shares: Vec::new(),
             dropped: DroppedSummary::default(),

@@ -229,7 +229,7 @@ impl Recorder<'_, '_> {
         followers::finish(self.endpoint, self.lane, self.commit, self.operation);
     }
 
-    /// A bot filter has answered the request with the head and its followers.
+    /// The request had the head of the lane, and its followers.
     fn record_swallowed(&mut self) {
         let now_ms = self.operation.now_ms;
         let events = self.lane.events().take(1 + self.commit.followers.len());

@@ -21,7 +21,7 @@ use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::journal::Record;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Disabled, DroppedSummary, Endpoint};
-use recadero_core::store::replays::Replay;
+use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_core::store::retrying_lane::RetryingLane;
 
 use super::Operation;
@@ -165,6 +165,7 @@ impl EndpointState {
             oldest_ms: self.oldest_ms(),
             last_attempt: self.attempts_log.last_attempt().cloned(),
             last_test: self.attempts_log.last_test().cloned(),
+            is_replaying: self.replay.as_ref().is_some_and(|replay| replay.state == ReplayState::Running),
             has_retrying_lane: self.lanes.values().any(|lane| self.retry_of(lane, now_ms).is_some()),
             throttling: self.throttling,
             quota_shares: match self.disabled {
@@ -234,6 +235,11 @@ impl EndpointState {
             attempt: Box::new(Attempt { number, ..attempt }),
         });
         number
+    }
+
+    pub fn save_replay(&mut self, replay: &Replay) {
+        self.replay = Some(replay.clone());
+        self.swallowed = self.swallowed.and_then(|swallowed| swallowed.after_resend(&replay.resent_deliveries_ms()));
     }
 
     /// Whether a replay has the version that follows the stored one.
