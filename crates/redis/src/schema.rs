@@ -292,6 +292,7 @@ record! {
         until_ms: u64,
         last_ms: u64,
         warned_ms: u64,
+        resent_ms: u64,
     }
 }
 

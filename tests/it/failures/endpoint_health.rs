@@ -147,7 +147,7 @@ async fn while_one_event_waits_for_its_retry_the_other_lanes_deliver() {
         service.publish_for_contacts(workspace, CONTACTS).await;
         receiver.wait_for(CONTACTS * 97 / 100, TIMEOUT).await;
         let shown = service.get_endpoint(&endpoint).await;
-        assert_eq!((&shown["health"]["state"], service.failures(workspace).await), (&json!("ok"), 1));
+        assert_eq!((&shown["health"]["state"], service.failures(workspace).await), (&json!("retrying"), 1));
     }
 }
 

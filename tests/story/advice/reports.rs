@@ -186,6 +186,30 @@ async fn what_a_bot_filter_has_swallowed_with_200_is_told_and_resent() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_resend_that_is_swallowed_too_does_not_hide_the_events() {
+    let mut customer = Customer::start(&[("archive-url", "file:///archive"), ("log-payloads", "5")]).await;
+    let id = customer.add(SERVER, "", CAPTCHA).await;
+    sleep(60 * SECOND).await;
+    customer.publish(0..30).await;
+    sleep(120 * SECOND).await;
+    let mut filter = customer.endpoint(&id).await["report"]["swallowed"].take();
+    filter["state"] = json!("delivered");
+    let replay = format!("/v1/workspaces/acme/endpoints/{id}/replay");
+    customer.site.change("POST", &replay, json!({"filter": filter, "archive": true})).await.unwrap();
+    sleep(120 * SECOND).await;
+
+    customer.answer_at(SERVER, WORKS);
+    customer.visit(&id, "").await;
+    customer.press_main("Test").await;
+    customer.visit(&id, "").await;
+    customer.press_main("Resend the events that did not arrive").await;
+    customer.press_main("Resend").await;
+    sleep(120 * SECOND).await;
+    assert_eq!(customer.arrived(), ids(0..30));
+    assert_eq!(customer.compare_reports(&id, false).await, "healthy - -");
+}
+
+#[tokio::test(start_paused = true)]
 async fn staff_see_every_quiet_webhook_that_has_dropped_an_event_and_every_disabled_one() {
     let mut customer = Customer::start(&[]).await;
     for number in 0..70 {

@@ -213,8 +213,8 @@ async fn a_webhook_without_a_delivery_keeps_its_cause_and_is_told_of_the_shared_
     customer.reads(&["Staging had 8 of the failures", "probably stopped"], &["may well work"]);
     customer.site.request("DELETE", &format!("{WORKSPACE}/endpoints/{staging}"), String::new()).await;
     customer.visit(&production, "").await;
-    customer.reads(&["Your webhooks share one error quota"], &["Staging"]);
-    customer.reads_in_spanish(&["Tus webhooks comparten la cuota"]).await;
+    customer.reads(&["A webhook that was deleted since had 8 of the failures", "probably stopped"], &["Staging"]);
+    customer.reads_in_spanish(&["8 de los fallos"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -293,11 +293,10 @@ async fn a_web_page_is_never_called_a_repair() {
 
 #[tokio::test(start_paused = true)]
 async fn an_accepted_status_does_not_make_a_test_pass_that_never_arrives() {
-    let unknown_filter: Imitation = |_| refuses(202, PAGE);
-    for (receiver, english, spanish) in [
-        (unknown_filter, "bot filter", "filtro de bots"),
-        (TO_LOGIN, "leads to a sign-in", "lleve a un inicio de sesión"),
-    ] {
+    let filter: Imitation = |_| refuses(200, "<html>Verify you are human</html>");
+    for (receiver, english, spanish) in
+        [(filter, "bot filter", "filtro de bots"), (TO_LOGIN, "leads to a sign-in", "lleve a un inicio de sesión")]
+    {
         let (mut customer, id) = Customer::disabled(&[], SERVER, DOWN).await;
         customer.edit(&id, json!({"success": [200, 202, 302]})).await;
         customer.answer_at(SERVER, receiver);

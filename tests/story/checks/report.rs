@@ -61,7 +61,17 @@ pub async fn compare(site: &impl FrontEnds, workspace: &str, id: &str, runs_comm
     if let Some(mail) = site.mail(workspace, id).await {
         let has_cause = sentence_of_cause(report).is_none_or(|cause| mail.contains(&cause));
         claims.push(("an e-mail has the cause", has_cause, mail.clone()));
-        let has_step = step.is_empty() || state == "new" || buttons_of(step).iter().any(|it| mail.contains(it));
+        let is_named = buttons_of(step).iter().any(|it| mail.contains(it));
+        // Without a public URL there is no button, and a sentence says it.
+        let is_said = match step {
+            "resend" => mail.contains("open it to resend"),
+            "speed_up" => mail.contains("also speed up the events"),
+            _ => false,
+        };
+        // E-mails do not ask for the first test at a URL where nothing has failed.
+        let is_first_test =
+            step == "test" && report["cause"].is_null() && matches!(state, "new" | "healthy" | "dropped");
+        let has_step = step.is_empty() || is_first_test || is_named || is_said;
         claims.push(("an e-mail has the next step", has_step, mail.clone()));
         claims.push((
             "only `resend` makes an e-mail ask for it",

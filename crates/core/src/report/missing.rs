@@ -40,7 +40,7 @@ pub struct Lost {
 impl Missing {
     pub(super) fn of(facts: &Facts<'_>, policy: &Policy) -> Self {
         let Facts { endpoint, lost, replay, .. } = facts;
-        let swallowed = endpoint.swallowed.filter(|swallowed| swallowed.is_recent(facts.now_ms));
+        let swallowed = endpoint.swallowed.filter(|swallowed| swallowed.is_missing(facts.now_ms));
         Self {
             dropped: endpoint.dropped.missed(),
             lost: *lost,

@@ -194,7 +194,6 @@ fn events_that_a_bot_filter_has_swallowed_stay_missing_until_they_are_resent() {
         ("dropped - resend",        swallowing().answered(200).replayed(30 * MINUTE, 0)),
         ("healthy - -",             swallowing().answered(200).replayed(HOUR, MINUTE)),
         ("healthy - -",             swallowing().answered(200).replayed(HOUR, MINUTE).replayed(SECOND, 0)),
-        ("healthy - -",             swallowing().answered(200).replayed(HOUR, 30 * MINUTE).replayed(30 * MINUTE, 0)),
         ("healthy - -",             given().answered(200).swallowed(200 * HOUR, 199 * HOUR)),
     ]);
 }

@@ -8,9 +8,12 @@ use std::ops::Range;
 
 use super::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use super::loss::SHOWN_FOR_MS;
+use crate::process::clock::HOUR_MS;
 
-/// The period of the swallowed events that were not resent. Others of that period may have arrived. Times are Unix
-/// milliseconds.
+/// If anything is swallowed this soon after a resend, its copies may be too, so that resend does not count.
+pub const RESEND_IN_DOUBT_MS: u64 = 24 * HOUR_MS;
+
+/// The period of the swallowed events. Others of that period may have arrived. Times are Unix milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Swallowed {
     /// The events were received at or after this time, and before `until_ms`.
@@ -20,14 +23,21 @@ pub struct Swallowed {
     pub last_ms: u64,
     /// When the owner was last warned.
     pub warned_ms: u64,
+    /// When a resend of the whole period ended, or 0.
+    pub resent_ms: u64,
 }
 
 impl Swallowed {
     /// Adds events that were received in a period. Returns what to remember, and whether to warn.
     pub fn record(previous: Option<Self>, received_ms: Range<u64>, now_ms: u64) -> (Self, bool) {
-        let mut next =
-            Self { since_ms: received_ms.start, until_ms: received_ms.end, last_ms: now_ms, warned_ms: now_ms };
-        let Some(previous) = previous.filter(|previous| previous.is_recent(now_ms)) else {
+        let mut next = Self {
+            since_ms: received_ms.start,
+            until_ms: received_ms.end,
+            last_ms: now_ms,
+            warned_ms: now_ms,
+            resent_ms: 0,
+        };
+        let Some(previous) = previous.filter(|previous| previous.continues(now_ms)) else {
             return (next, true);
         };
         next.since_ms = next.since_ms.min(previous.since_ms);
@@ -39,16 +49,20 @@ impl Swallowed {
         (next, warns)
     }
 
-    /// What is left once the events of a period were resent. Only a resend that has the first of them counts.
-    pub fn after_resend(self, resent_ms: &Range<u64>) -> Option<Self> {
-        if !resent_ms.contains(&self.since_ms) {
-            return Some(self);
-        }
-        (resent_ms.end < self.until_ms).then_some(Self { since_ms: resent_ms.end, ..self })
+    /// Whether an event that is swallowed now extends this period.
+    fn continues(&self, now_ms: u64) -> bool {
+        self.is_missing(now_ms) || now_ms < self.resent_ms + RESEND_IN_DOUBT_MS
     }
 
-    /// Whether people are still shown it.
-    pub fn is_recent(&self, now_ms: u64) -> bool {
-        now_ms < self.last_ms + SHOWN_FOR_MS
+    /// Notes that the events of a period were resent. That counts only if it includes this one.
+    pub fn record_resend(&mut self, period_ms: &Range<u64>, now_ms: u64) {
+        if period_ms.start <= self.since_ms && self.until_ms <= period_ms.end {
+            self.resent_ms = now_ms;
+        }
+    }
+
+    /// Whether people are shown that the receiver lacks the events.
+    pub fn is_missing(&self, now_ms: u64) -> bool {
+        self.resent_ms == 0 && now_ms < self.last_ms + SHOWN_FOR_MS
     }
 }

@@ -305,7 +305,7 @@ pub struct Endpoint {
     pub dropped: DroppedSummary,
     /// What it has lost in its last outage with a loss.
     pub loss: Option<Loss>,
-    /// The events that were swallowed, and not resent.
+    /// The events that were last swallowed.
     pub swallowed: Option<Swallowed>,
     /// The rule that is in force: its own, or the operator's.
     pub on_exhausted: OnExhausted,
@@ -366,7 +366,7 @@ impl Endpoint {
         let may_be_limited = self.backlog_events > 0 && self.throttling.at_ms > 0;
         let lacks_events = self.dropped.missed() > 0
             || self.loss.is_some_and(|loss| loss.is_recent(now_ms))
-            || self.swallowed.is_some_and(|swallowed| swallowed.is_recent(now_ms));
+            || self.swallowed.is_some_and(|swallowed| swallowed.is_missing(now_ms));
         has_failed || self.health.probe.is_some() || may_be_limited || lacks_events
     }
 

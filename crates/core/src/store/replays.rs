@@ -29,7 +29,7 @@ pub trait ReplayStore: Send + Sync {
 
     /// Stores a replay. Returns `false` and changes nothing if the endpoint does not exist, or if the version is not the
     /// next one. The first replay of an endpoint has version 1. One that is done
-    /// [shortens the period](crate::reporting::swallowed::Swallowed::after_resend) of swallowed events.
+    /// may [count as the resend](crate::reporting::swallowed::Swallowed::record_resend) of swallowed events.
     async fn put_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, replay: &Replay) -> Result<bool>;
 
     /// Returns the endpoints of these partitions with a running replay, in no particular order.

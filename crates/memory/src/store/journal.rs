@@ -222,7 +222,7 @@ impl JournalStore for MemoryStore {
             if !endpoint.is_next_replay(replay) || !has_room {
                 return Ok(None);
             }
-            endpoint.save_replay(replay);
+            endpoint.save_replay(replay, operation.now_ms);
         }
         let mut ready = Vec::new();
         let were_missed = request.replay.as_ref().is_some_and(|replay| replay.filter.missed);

@@ -17,10 +17,10 @@ impl ReplayStore for MemoryStore {
 
     async fn put_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, replay: &Replay) -> Result<bool> {
         let mut state = self.lock();
-        let Some((endpoint, _)) = state.change_endpoint(workspace, endpoint) else { return Ok(false) };
+        let Some((endpoint, operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(false) };
         let is_next = endpoint.is_next_replay(replay);
         if is_next {
-            endpoint.save_replay(replay);
+            endpoint.save_replay(replay, operation.now_ms);
         }
         Ok(is_next)
     }

@@ -105,10 +105,14 @@ impl<'a> WhatToDo<'a> {
             if let Some(sentence) = self.catching_up(all_texts) {
                 say(sentence);
             }
-            if self.report.next_step == Some(NextStep::Resend) && missing.dropped > 0 {
+            let resends = self.report.next_step == Some(NextStep::Resend);
+            if resends && missing.dropped > 0 {
                 say(texts.resend_dropped);
-            } else if self.occasion == Occasion::Swallowed && missing.swallowed_ms.is_some() {
+            } else if (resends || self.occasion == Occasion::Swallowed) && missing.swallowed_ms.is_some() {
                 say(texts.resend_swallowed);
+            } else if resends && !self.tells_of_loss() {
+                // The loss is that of an earlier outage.
+                say(texts.resend_lost);
             }
         }
         if self.tells_of_loss() {

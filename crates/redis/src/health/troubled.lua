@@ -22,7 +22,8 @@ function Troubled.is_troubled(endpoint, events)
   local throttling, loss, swallowed, last = unpack(fields, 1, 4)
   if throttling and events > 0 then return true end
   if loss and now < read_loss(loss).last_ms + SHOWN_FOR_MS then return true end
-  if swallowed and now < read_swallowed(swallowed).last_ms + SHOWN_FOR_MS then return true end
+  swallowed = swallowed and read_swallowed(swallowed)
+  if swallowed and swallowed.resent_ms == 0 and now < swallowed.last_ms + SHOWN_FOR_MS then return true end
   last = newest_attempt(endpoint) or last
   return last and is_failure(read_numbered_row(last).row)
 end

@@ -1,7 +1,7 @@
 -- Records the events that were swallowed. The rules are those of `reporting::swallowed`.
 --@include lanes/queue dropped/drop_warnings
 --@records swallowed
---@constants SHOWN_FOR_MS
+--@constants SHOWN_FOR_MS RESEND_IN_DOUBT_MS
 
 -- The request had the head of the lane, and the followers of its batch.
 local function record_swallowed(lane, request)
@@ -9,7 +9,8 @@ local function record_swallowed(lane, request)
   if policy.has_reports == 0 then return end
   local endpoint = lane.endpoint
   local swallowed = read_swallowed(call('HGET', endpoint.key, 'swallowed'))
-  if swallowed.last_ms == 0 or now >= swallowed.last_ms + SHOWN_FOR_MS then
+  local is_missing = swallowed.resent_ms == 0 and now < swallowed.last_ms + SHOWN_FOR_MS
+  if not is_missing and now >= swallowed.resent_ms + RESEND_IN_DOUBT_MS then
     swallowed.since_ms, swallowed.until_ms, swallowed.warned_ms = math.huge, 0, 0
   end
   for position = 0, request.batch and request.batch.followers or 0 do
@@ -17,7 +18,7 @@ local function record_swallowed(lane, request)
     swallowed.since_ms = math.min(swallowed.since_ms, received_ms)
     swallowed.until_ms = math.max(swallowed.until_ms, received_ms + 1)
   end
-  swallowed.last_ms, swallowed.warned_ms = now, math.min(swallowed.warned_ms, now)
+  swallowed.last_ms, swallowed.resent_ms, swallowed.warned_ms = now, 0, math.min(swallowed.warned_ms, now)
   if DropWarnings.may_warn(swallowed.warned_ms) then
     swallowed.warned_ms = now
     DropWarnings.send(endpoint, 'swallowed', 'dropped', '')

@@ -56,6 +56,6 @@ local function measure_borrower(endpoint, limited)
   local dropped = DroppedList.of(endpoint)
   local memory = memory_of_events(endpoint, events, bytes, function(index) return waiting_at(limited, index) end)
     + memory_of_events(endpoint, dropped.events, dropped.bytes, function(index) return dropped_at(endpoint, index) end)
-    + 3 * ENTRY_BYTES * dropped.events
+    + 3 * Footprint.ENTRY_BYTES * dropped.events
   return borrower_reply{events = events, waiting_bytes = bytes, dropped_bytes = dropped.bytes, memory = memory}
 end

@@ -153,11 +153,12 @@ fn read_endpoint(rows: &LogRows<'_>, reply: &EndpointReply, is_paused: bool, pol
             epoch,
             is_told: is_told == 1,
         }),
-        swallowed: swallowed.map(|SwallowedRecord { since_ms, until_ms, last_ms, warned_ms }| Swallowed {
+        swallowed: swallowed.map(|SwallowedRecord { since_ms, until_ms, last_ms, warned_ms, resent_ms }| Swallowed {
             since_ms,
             until_ms,
             last_ms,
             warned_ms,
+            resent_ms,
         }),
     })
 }

@@ -12,10 +12,10 @@ use recadero_core::process::clock::{HOUR_MS, millis};
 use recadero_core::reporting::backlog_warnings::FULL_WARNING_DELAY_MS;
 use recadero_core::reporting::delay_warnings::{DELAY_LOOK_MS, DELAY_LOOK_MS_MAX, LATE_AFTER_MS, LONG_DELAY_MS};
 use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
-use recadero_core::reporting::loss::LOSS_PAUSE_MS;
-use recadero_core::reporting::loss::SHOWN_FOR_MS;
+use recadero_core::reporting::loss::{LOSS_PAUSE_MS, SHOWN_FOR_MS};
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, PROGRESS_EVENTS_MIN, PROGRESS_PERIOD_MS};
+use recadero_core::reporting::swallowed::RESEND_IN_DOUBT_MS;
 use recadero_core::settings::found_pace::{AFTER_PAUSE_MS, IDLE_MS_MAX, THROTTLING_WINDOW_MS};
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
@@ -170,6 +170,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("BEHIND_WARNING_KIND", lua_string(BEHIND_WARNING_KIND)),
         ("FULL_WARNING_DELAY_MS", FULL_WARNING_DELAY_MS.to_string()),
         ("SHOWN_FOR_MS", SHOWN_FOR_MS.to_string()),
+        ("RESEND_IN_DOUBT_MS", RESEND_IN_DOUBT_MS.to_string()),
         ("TEST_ROWS", TEST_ROWS.to_string()),
         ("LATE_AFTER_MS", LATE_AFTER_MS.to_string()),
         ("DELAY_LOOK_MS", DELAY_LOOK_MS.to_string()),

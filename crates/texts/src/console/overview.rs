@@ -37,9 +37,9 @@ texts! {
         }
         swallowed_events {
             en: "Some events count as delivered, but the answers show that they probably did not arrive. A resend includes \
-                 all events of that period, so your server may get a few twice.",
+                 all events of that period, so your server gets those that did arrive a second time.",
             es: "Algunos eventos cuentan como entregados, pero las respuestas indican que probablemente no llegaron. El \
-                 reenvío incluye todos los eventos de ese periodo, así que tu servidor podría recibir alguno dos veces.",
+                 reenvío incluye todos los eventos de ese periodo, así que los que sí llegaron se recibirán otra vez.",
         }
         swallowed_period { en: "Period", es: "Periodo" }
         only_latest_stored {

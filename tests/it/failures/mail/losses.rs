@@ -36,7 +36,7 @@ async fn the_owner_of_an_enabled_endpoint_is_told_of_dropped_events_and_before_t
     let explained = shown["last_attempt"]["explanation"]["what"].as_str().unwrap();
     assert_eq!(explained, "Your server answered 204, but only 200 counts as delivered.");
     let path = "In Chatly, you find it under Settings → Integrations → Webhooks.";
-    assert_has(&text, &[&dropped, &link, explained, path, "Check that the event has arrived."]);
+    assert_has(&text, &[&dropped, &link, explained, path, "First check that the latest events have arrived"]);
     assert_has(&html, &[">1 event<", &format!("href=\"{link}\""), explained, path]);
     let (text, _) = e_mail(&server, "Dropped events expire soon: 127.0.0.1 (Acme)").await;
     assert_has(&text, &["we will soon delete", &dropped, &link, explained]);

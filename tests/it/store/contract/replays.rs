@@ -47,34 +47,43 @@ async fn a_replay_is_only_replaced_by_its_next_version(open: &Open) {
 
 async fn swallowed_events_are_remembered_until_a_replay_has_resent_them(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
-    let mut times = Vec::new();
-    for (id, answer) in [("e1", "<p>Verify you are human"), ("e2", r#"{"code":19002,"msg":"msg_type need"}"#)] {
-        // A quiet weekend does not end the period.
-        fixture.advance(60 * HOUR);
-        times.push(fixture.now_ms());
+    // Returns when the event was received.
+    let swallow = async |hours_later: u32, id: &str, answer: &str| {
+        fixture.advance(hours_later * HOUR);
         fixture.publish(&[id]).await;
         let Claim::Leased(lease) = fixture.claim(&lane("ep_a")).await else { panic!("the lane is due") };
         let mut commit = fixture.commit_of(&lease, Outcome::Delivered);
         let row = std::sync::Arc::make_mut(&mut commit.row);
         (row.status, row.excerpt) = (Some(200), answer.to_owned());
         fixture.commit(&commit).await;
-    }
-    let [first_ms, second_ms] = times[..] else { panic!("two events") };
-    let end_ms = second_ms + 1;
-    for (version, state, resent_ms, left_ms) in [
-        (1, ReplayState::Running, first_ms..end_ms, Some(first_ms..end_ms)),
-        (2, ReplayState::Done, second_ms..end_ms, Some(first_ms..end_ms)),
-        (3, ReplayState::Done, first_ms..second_ms, Some(second_ms..end_ms)),
-        (4, ReplayState::Done, second_ms..end_ms, None),
-        (5, ReplayState::Done, 0..1, None),
-    ] {
-        let filter =
-            ReplayFilter { since_ms: Some(resent_ms.start), until_ms: Some(resent_ms.end), ..ReplayFilter::default() };
-        let replay = Replay { state, filter, created_ms: end_ms, ..new_replay(version) };
+        fixture.now_ms()
+    };
+    let replay = async |version, state, since_ms| {
+        let filter = ReplayFilter { since_ms: Some(since_ms), ..ReplayFilter::default() };
+        let replay = Replay { state, filter, created_ms: fixture.now_ms() + 1, ..new_replay(version) };
         assert!(fixture.store.put_replay(&ws("w"), &ep("ep_a"), &replay).await.expect("put"));
+    };
+    let missing_since_ms = async || {
         let swallowed = fixture.endpoint("ep_a").await.swallowed;
-        assert_eq!(swallowed.map(|it| it.since_ms..it.until_ms), left_ms, "replay {version}");
-    }
+        swallowed.filter(|it| it.is_missing(fixture.now_ms())).map(|it| it.since_ms)
+    };
+    let captcha = "<p>Verify you are human";
+
+    let first_ms = swallow(0, "e1", captcha).await;
+    let second_ms = swallow(60, "e2", r#"{"code":19002,"msg":"msg_type need"}"#).await;
+    replay(1, ReplayState::Running, first_ms).await;
+    replay(2, ReplayState::Done, second_ms).await;
+    assert_eq!(missing_since_ms().await, Some(first_ms), "neither a quiet weekend nor a part ends the period");
+    replay(3, ReplayState::Done, first_ms).await;
+    assert_eq!(missing_since_ms().await, None);
+
+    swallow(1, "e3", captcha).await;
+    assert_eq!(missing_since_ms().await, Some(first_ms), "the resend came too early");
+    replay(4, ReplayState::Done, first_ms).await;
+    replay(5, ReplayState::Done, second_ms).await;
+    assert_eq!(missing_since_ms().await, None, "another replay changes nothing");
+    let later_ms = swallow(25, "e4", captcha).await;
+    assert_eq!(missing_since_ms().await, Some(later_ms));
 }
 
 async fn running_replays_are_found_by_partition(open: &Open) {

@@ -395,7 +395,7 @@ const POSTPONEMENT_BUGS: &[Change] = &[
 
 /// Bugs that only an archive shows.
 const JOURNAL_BUGS: &[Change] = &[
-    ("call('HDEL', endpoint.key, 'swallowed')", ""),
+    ("swallowed.resent_ms = now", ""),
     ("is_first_part and not workspace.deletes_payloads and body", "is_first_part and body"),
     ("records[3] or 0", "0"),
     (" and args.position > position then", " then"),

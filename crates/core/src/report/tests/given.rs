@@ -333,7 +333,8 @@ impl Given {
 
     pub fn swallowed(mut self, since_ago_ms: u64, until_ago_ms: u64) -> Self {
         let (since_ms, until_ms) = (NOW - since_ago_ms, NOW - until_ago_ms);
-        self.endpoint.swallowed = Some(Swallowed { since_ms, until_ms, last_ms: until_ms, warned_ms: since_ms });
+        self.endpoint.swallowed =
+            Some(Swallowed { since_ms, until_ms, last_ms: until_ms, warned_ms: since_ms, resent_ms: 0 });
         self
     }
 
@@ -357,7 +358,7 @@ impl Given {
             selection: Selection::default(),
         });
         let resent_ms = self.replay.as_ref().unwrap().resent_deliveries_ms();
-        self.endpoint.swallowed = self.endpoint.swallowed.and_then(|swallowed| swallowed.after_resend(&resent_ms));
+        self.endpoint.swallowed.iter_mut().for_each(|swallowed| swallowed.record_resend(&resent_ms, NOW));
         self
     }
 

@@ -237,9 +237,11 @@ impl EndpointState {
         number
     }
 
-    pub fn save_replay(&mut self, replay: &Replay) {
+    pub fn save_replay(&mut self, replay: &Replay, now_ms: u64) {
         self.replay = Some(replay.clone());
-        self.swallowed = self.swallowed.and_then(|swallowed| swallowed.after_resend(&replay.resent_deliveries_ms()));
+        if let Some(swallowed) = &mut self.swallowed {
+            swallowed.record_resend(&replay.resent_deliveries_ms(), now_ms);
+        }
     }
 
     /// Whether a replay has the version that follows the stored one.
