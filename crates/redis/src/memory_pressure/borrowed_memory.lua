@@ -1,5 +1,6 @@
 -- Estimates the memory of a borrower's waiting and dropped events. `limited` is the result of `limited_lanes`.
 --@include memory_pressure/borrowing memory_pressure/footprint
+--@constants ENTRY_BYTES
 local SAMPLES, SAMPLED_BYTES_MAX = 16, 1048576
 -- What a list needs for an event, besides its metadata and body.
 local ELEMENTS_BYTES = 30
@@ -56,6 +57,6 @@ local function measure_borrower(endpoint, limited)
   local dropped = DroppedList.of(endpoint)
   local memory = memory_of_events(endpoint, events, bytes, function(index) return waiting_at(limited, index) end)
     + memory_of_events(endpoint, dropped.events, dropped.bytes, function(index) return dropped_at(endpoint, index) end)
-    + 3 * Footprint.ENTRY_BYTES * dropped.events
+    + 3 * ENTRY_BYTES * dropped.events
   return borrower_reply{events = events, waiting_bytes = bytes, dropped_bytes = dropped.bytes, memory = memory}
 end

@@ -134,7 +134,7 @@ pub const LANES_CHANGED: &str = "CHANGED";
 
 /// All constants, with their values as Lua literals.
 pub fn lua_constants() -> Vec<(&'static str, String)> {
-    [rules(), stored_values(), names(), key_types(), patterns()].concat()
+    [rules(), footprint(), stored_values(), names(), key_types(), patterns()].concat()
 }
 
 /// The keys of each kind of thing, as lists of their names and what `TYPE` returns for them.
@@ -211,6 +211,21 @@ fn rules() -> Vec<(&'static str, String)> {
         ("TRIAL_WAIT_MS", TRIAL_WAIT_MS.to_string()),
         ("TRIAL_WAIT_MS_MAX", TRIAL_WAIT_MS_MAX.to_string()),
     ]
+}
+
+/// How the memory of an endpoint is estimated.
+fn footprint() -> Vec<(&'static str, String)> {
+    let values = [
+        ("EVENT_BYTES", 500),
+        ("ROW_BYTES", 250),
+        ("SUMMARY_BYTES", 50),
+        ("ENTRY_BYTES", 100),
+        ("EVENTS_PER_SAMPLE", 16),
+        ("SAMPLES_FOR_EVICTION", 8),
+        // Redis walks through a list to each sample. In a long list, samples therefore stay this close to its ends.
+        ("SAMPLE_DEPTH_MAX", 50_000),
+    ];
+    values.map(|(name, value)| (name, value.to_string())).into()
 }
 
 /// The values and sizes of fields.
