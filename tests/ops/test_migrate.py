@@ -34,6 +34,11 @@ OWN_VERSION = r"headers user-agent: 'Recadero/[\d.]+' became 'Recadero/[\d.]+'$"
 OWN_TIMEOUT = r"explanation what: '.* within 5 seconds\.' became '.* within 300 ms\.'$"
 # The advice for a 410 begins with turning the receiver on again.
 ADVICE_FOR_410 = r"explanation action: 'Give the webhook a new URL, .*' became 'Turn it on again and test, "
+# `health` was `ok` while an event was retried, and after a drop.
+TRUE_HEALTH = r"health (state: 'ok' became '(retrying|failing)'$|(detail|next_attempt_at): None became )"
+# The two warnings of drops have gained the 16 bytes of `"cause":"drops",`.
+CAUSE_OF_A_WARNING = r"^ \d body: ('151 bytes, .* became '167|'159 bytes, .* became '175) bytes"
+ADDED_BY_THE_REPORT = [TRUE_HEALTH, CAUSE_OF_A_WARNING]
 # If no record waits, the archive reaches until the time of the request, which is after that of the dump.
 UNTIL_THE_REQUEST = r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]"
 # The exit statuses for a refused migration, and for options or a release that do not fit the store.
@@ -128,7 +133,7 @@ class Promises:
     migrates_meanwhile = False
     final_format = NEWEST_FORMAT
     # The differences that the upgrade guide names, as patterns.
-    known_differences = [OWN_VERSION, OWN_TIMEOUT, ADVICE_FOR_410]
+    known_differences = [OWN_VERSION, OWN_TIMEOUT, ADVICE_FOR_410, *ADDED_BY_THE_REPORT]
 
     @classmethod
     def upgrade(cls):
@@ -317,6 +322,7 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
         OWN_VERSION,
         ADVICE_FOR_410,
         UNTIL_THE_REQUEST,
+        *ADDED_BY_THE_REPORT,
         # A resent copy of this event waits. The release listed the event as dropped until the copy's first attempt.
         r"outages-example-80/events\S* (body )?data 16 deliveries 0\b",
     ]
@@ -324,7 +330,7 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
 
 class SixthReleaseWithItsArchive(FourthReleaseWithItsArchive):
     dump = SIXTH_WITH_ARCHIVE
-    known_differences = [OWN_VERSION, ADVICE_FOR_410, UNTIL_THE_REQUEST]
+    known_differences = [OWN_VERSION, ADVICE_FOR_410, UNTIL_THE_REQUEST, *ADDED_BY_THE_REPORT]
 
 
 class SeventhReleaseWithItsArchive(SixthReleaseWithItsArchive):
@@ -333,7 +339,7 @@ class SeventhReleaseWithItsArchive(SixthReleaseWithItsArchive):
 
 class EighthReleaseWithItsArchive(SeventhReleaseWithItsArchive):
     dump = EIGHTH_WITH_ARCHIVE
-    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
+    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST, *ADDED_BY_THE_REPORT]
 
 
 class EighthReleaseBeforeMigrate(EighthReleaseWithItsArchive):

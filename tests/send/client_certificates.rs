@@ -159,6 +159,7 @@ fn lease(endpoint: &str, version: u64, url: &str, certificate: &ClientCertificat
         at_ms: 0,
         resend: false,
         original_seq: None,
+        first_at_ms: None,
         body: Bytes::from_static(b"{}"),
     };
     Lease {

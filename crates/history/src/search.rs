@@ -260,6 +260,7 @@ fn new_row(id: EventId, event_type: EventType, at_ms: u64) -> LoggedEvent {
         traceparent: None,
         resend: false,
         original_seq: None,
+        first_at_ms: None,
     };
     LoggedEvent { event, deliveries: Vec::new(), has_more_deliveries: false, is_incomplete: false }
 }

@@ -100,6 +100,7 @@ fn lease(endpoint: &str, config: Config) -> Lease {
         at_ms: 0,
         resend: false,
         original_seq: None,
+        first_at_ms: None,
         body: "{}".into(),
     };
     Lease {

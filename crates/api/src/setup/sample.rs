@@ -184,5 +184,15 @@ pub fn sample_event(
         None => description.sample_with_id(&id),
     };
     let body = Bytes::from(body);
-    QueuedEvent { id, event_type, contact: None, traceparent: None, at_ms, resend: false, original_seq: None, body }
+    QueuedEvent {
+        id,
+        event_type,
+        contact: None,
+        traceparent: None,
+        at_ms,
+        resend: false,
+        original_seq: None,
+        first_at_ms: None,
+        body,
+    }
 }

@@ -66,7 +66,17 @@ impl From<&QueuedEvent> for StoredEvent {
 impl StoredEvent {
     pub fn into_event(self, at_ms: u64, body: Bytes) -> QueuedEvent {
         let Self { id, event_type, contact, traceparent, .. } = self;
-        QueuedEvent { id, event_type, contact, traceparent, at_ms, resend: false, original_seq: None, body }
+        QueuedEvent {
+            id,
+            event_type,
+            contact,
+            traceparent,
+            at_ms,
+            resend: false,
+            original_seq: None,
+            first_at_ms: None,
+            body,
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! The events that were swallowed. They got 200, so they count as delivered, but the answer was the challenge of a bot filter
 //! or the error of a chat service.
 //!
-//! The store remembers when they were received, which selects them for a resend. Rejected: finding them in the attempts log.
-//! It keeps the responses of only its newest deliveries.
+//! The store remembers when they were received, which selects them for a resend. A copy counts with both of its times: the store
+//! selects it by its own, and the archive by that of the original. Rejected: finding them in the attempts log. It
+//! keeps the responses of only its newest deliveries.
 
 use std::ops::Range;
 

@@ -164,7 +164,7 @@ impl Pace {
         }
     }
 
-    /// Records a failure that counts. It [slows](Self::slow_down) a gentle start, but not a found pace.
+    /// Records a failure that counts. It slows a gentle start, but not a found pace.
     pub fn record_failure(&mut self, now_ms: u64) {
         if let Some(RampReason::Enabled { halvings }) = self.ramp.map(|ramp| ramp.reason) {
             let halvings = self.slow_down(halvings, now_ms);

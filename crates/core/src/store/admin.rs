@@ -120,7 +120,7 @@ pub trait AdminStore: Send + Sync {
     /// - A dropped event moves to the lane. Repeating the call does not move it again.
     /// - A delivered event whose payload is kept is copied. While a resent event with this id waits, repeating the call
     ///   succeeds without another copy.
-    /// - Each event gets a new number and a new `at_ms`, and keeps its first number as `original_seq`. Its contact selects
+    /// - Each event gets a new number and a new `at_ms`, and keeps its first ones. Its contact selects
     ///   the lane in the newest lane generation.
     /// - Limits are not enforced here, but by the next append.
     async fn resend(

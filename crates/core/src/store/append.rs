@@ -208,6 +208,7 @@ impl Append {
             at_ms,
             resend: false,
             original_seq: None,
+            first_at_ms: None,
             body: self.body.clone(),
         }
     }

@@ -23,6 +23,8 @@ pub struct QueuedEvent {
     pub resend: bool,
     /// The number that a resent event had first at its endpoint.
     pub original_seq: Option<u64>,
+    /// When a resent event was first received. The archive knows it by that time.
+    pub first_at_ms: Option<u64>,
     /// The body to deliver. Empty if the event was erased.
     pub body: Bytes,
 }
@@ -46,6 +48,13 @@ impl QueuedEvent {
     /// What is left of the event when the data of its contact is erased.
     #[must_use]
     pub fn tombstone(&self) -> Self {
-        Self { contact: None, traceparent: None, original_seq: None, body: Bytes::new(), ..self.clone() }
+        Self {
+            contact: None,
+            traceparent: None,
+            original_seq: None,
+            first_at_ms: None,
+            body: Bytes::new(),
+            ..self.clone()
+        }
     }
 }

@@ -101,6 +101,7 @@ fn event(challenge: &str, at_ms: u64) -> QueuedEvent {
         at_ms,
         resend: false,
         original_seq: None,
+        first_at_ms: None,
         body: body.into(),
     }
 }

@@ -127,6 +127,7 @@ mod tests {
             traceparent: None,
             resend: false,
             original_seq: None,
+            first_at_ms: None,
         };
         let config = Config { secrets: secrets.clone(), ..Config::for_tests() };
         let attempt = Attempt { number: 1, seq: 1, at_ms: 2_000, next_attempt_ms: None, row };

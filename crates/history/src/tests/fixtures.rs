@@ -50,6 +50,7 @@ pub fn event(id: &str, at_ms: u64) -> QueuedEvent {
         at_ms,
         resend: false,
         original_seq: None,
+        first_at_ms: None,
         body: "{}".into(),
     }
 }

@@ -236,7 +236,8 @@ impl JournalStore for MemoryStore {
             }
             if were_missed {
                 let received_ms = Some(event.at_ms);
-                let mut event = QueuedEvent { at_ms: operation.now_ms, resend: true, ..event };
+                let mut event =
+                    QueuedEvent { at_ms: operation.now_ms, resend: true, first_at_ms: received_ms, ..event };
                 event.body.clear();
                 let recipients = vec![(endpoint.id.clone(), endpoint.last_seq)];
                 let record = || Record::Routed {

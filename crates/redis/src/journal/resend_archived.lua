@@ -5,7 +5,6 @@
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
 --@include replays/resending replays/replay identity/numbering scripts/all_lanes journal/journal
---@constants RECEIVED_PREFIX
 local endpoint, partition, count = endpoints[1], partitions[1], #args.events
 if (call('HGET', endpoint.workspace.key, 'erased_ms') or '0') ~= args.erased_ms then return archived_reply{} end
 local refusal = check_appends(partition, args.expectation)
@@ -27,8 +26,7 @@ local function forget_delivered_copies()
 end
 
 -- Adds the endpoint to the recipients of the event that it has just got, as a further part would.
-local function record_as_routed(pushed, received_ms)
-  local metadata = pushed .. ' ' .. RECEIVED_PREFIX .. decimal(received_ms)
+local function record_as_routed(metadata)
   local recipient = endpoint_id(endpoint) .. ':' .. decimal(endpoint.last_seq)
   write_journal(partition, {now_text .. ' p ' .. workspace_id(endpoint.workspace) .. ' ' .. metadata .. '\n' .. recipient .. ' \n'})
 end
@@ -53,7 +51,7 @@ for _, event in ipairs(args.events) do
   if args.replay or #waiting_copies(endpoint, id) == 0 then
     if is_in_dropped_list(archived) then Dropped.delete(endpoint, id) end
     local metadata = push_again(targets, event.metadata, event.body)
-    if args.were_missed and policy.archives == 1 then record_as_routed(metadata, archived.at_ms) end
+    if args.were_missed and policy.archives == 1 then record_as_routed(metadata) end
   end
 end
 save_and_release()

@@ -10,7 +10,7 @@ use recadero_core::store::append::Append;
 use recadero_core::store::queued_event::QueuedEvent;
 
 use crate::connection::reply::corrupt;
-use crate::schema::constants::ORIGINAL_SEQ_PREFIX;
+use crate::schema::constants::{ORIGINAL_SEQ_PREFIX, RECEIVED_PREFIX};
 use crate::schema::texts::{ABSENT, MetadataText};
 
 /// The part of the metadata that is known before the event is stored: from the size of its body on.
@@ -25,9 +25,9 @@ pub(crate) fn encode_archived(event: &QueuedEvent) -> String {
     if event.resend { format!("{metadata} {ORIGINAL_SEQ_PREFIX}0") } else { metadata }
 }
 
-/// Reads the word with the number that a resent event had first.
-fn original_seq(word: &str) -> Option<u64> {
-    word.strip_prefix(ORIGINAL_SEQ_PREFIX)?.parse().ok()
+/// Reads the number in the further word that begins with `prefix`.
+fn further_number(metadata: &MetadataText<'_>, prefix: &str) -> Option<u64> {
+    metadata.unknown?.split(' ').find_map(|word| word.strip_prefix(prefix)?.parse().ok())
 }
 
 fn metadata_from(event: &QueuedEvent, field: &str) -> String {
@@ -94,7 +94,8 @@ impl StoredEvent {
             traceparent: (metadata.traceparent != ABSENT).then(|| Arc::from(metadata.traceparent)),
             at_ms: metadata.at_ms,
             resend: metadata.resent == 1,
-            original_seq: metadata.unknown.unwrap_or_default().split(' ').find_map(original_seq),
+            original_seq: further_number(&metadata, ORIGINAL_SEQ_PREFIX),
+            first_at_ms: further_number(&metadata, RECEIVED_PREFIX),
             body: Bytes::from(body),
         };
         let shared_body = metadata.body_id.map(|id| id.to_string());
@@ -117,6 +118,7 @@ mod tests {
             at_ms: 1_700_000_000_000,
             resend: true,
             original_seq: None,
+            first_at_ms: None,
             body: Bytes::from_static(b"{\n\n}"),
         };
         let stored = StoredEvent::decode(metadata.as_bytes(), b"{\n\n}".to_vec()).expect("it is complete");

@@ -1,7 +1,7 @@
 -- Records the events that were swallowed. The rules are those of `reporting::swallowed`.
 --@include lanes/queue dropped/drop_warnings
 --@records swallowed
---@constants SHOWN_FOR_MS RESEND_IN_DOUBT_MS
+--@constants SHOWN_FOR_MS RESEND_IN_DOUBT_MS RECEIVED_PREFIX
 
 -- The request had the head of the lane, and the followers of its batch.
 local function record_swallowed(lane, request)
@@ -14,9 +14,10 @@ local function record_swallowed(lane, request)
     swallowed.since_ms, swallowed.until_ms, swallowed.warned_ms = math.huge, 0, 0
   end
   for position = 0, request.batch and request.batch.followers or 0 do
-    local received_ms = read_metadata(waiting_metadata(lane, position)).at_ms
-    swallowed.since_ms = math.min(swallowed.since_ms, received_ms)
-    swallowed.until_ms = math.max(swallowed.until_ms, received_ms + 1)
+    local event = read_metadata(waiting_metadata(lane, position))
+    local first_ms = tonumber(string.match(' ' .. event.unknown, ' ' .. RECEIVED_PREFIX .. '(%d+)')) or event.at_ms
+    swallowed.since_ms = math.min(swallowed.since_ms, first_ms)
+    swallowed.until_ms = math.max(swallowed.until_ms, event.at_ms + 1)
   end
   swallowed.last_ms, swallowed.resent_ms, swallowed.warned_ms = now, 0, math.min(swallowed.warned_ms, now)
   if DropWarnings.may_warn(swallowed.warned_ms) then

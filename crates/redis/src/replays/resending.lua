@@ -1,6 +1,6 @@
 -- Appends events again. All lanes of the endpoint must be loaded.
 --@include dropped/dropped lanes/release replays/waiting lanes/lane_choice
---@constants METADATA_FROM_BYTES ORIGINAL_SEQ_PREFIX
+--@constants METADATA_FROM_BYTES ORIGINAL_SEQ_PREFIX RECEIVED_PREFIX
 
 -- Returns the lanes of an endpoint's newest generation.
 local function newest_lanes(endpoint)
@@ -8,15 +8,16 @@ local function newest_lanes(endpoint)
   return lanes_by_generation(endpoint)[generations[#generations].number]
 end
 
--- Appends an event with a new number, and marks it as resent. It keeps the number that it had first. Returns its metadata
--- from `bytes` on.
+-- Appends an event with a new number, and marks it as resent. It keeps the number and the time that it had first. Returns
+-- its metadata from `bytes` on.
 local function push_again(targets, metadata, body)
   local event = read_metadata(metadata)
   local lane = lane_of(event.contact, targets)
-  event.resent = 1
   if not string.find(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '%d') then
     event.unknown = ORIGINAL_SEQ_PREFIX .. decimal(event.seq) .. (event.unknown == '' and '' or ' ' .. event.unknown)
   end
+  if event.resent == 0 then event.unknown = event.unknown .. ' ' .. RECEIVED_PREFIX .. decimal(event.at_ms) end
+  event.resent = 1
   local pushed = string.match(pack_metadata(event), METADATA_FROM_BYTES)
   push_event(lane, event.bytes, pushed, body)
   record_copy(lane, event.id, lane.endpoint.last_seq)

@@ -70,7 +70,7 @@ pub const EXTERNAL_ID_PREFIX: &str = "external_id:";
 
 /// The word of an event's metadata that has its original number begins with this.
 pub const ORIGINAL_SEQ_PREFIX: &str = "o";
-/// In a journal, the word of a missed event's metadata that says when it was received begins with this.
+/// The word of a resent event's metadata that says when it was first received begins with this.
 pub const RECEIVED_PREFIX: &str = "r";
 /// In a journal, this word follows a drop if later copies of the event are recorded.
 pub const RECORDS_COPIES_MARK: &str = "copies";

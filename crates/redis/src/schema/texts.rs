@@ -30,8 +30,8 @@ text_record! {
         traceparent: &'a str,
         /// The field of the hash `bodies`, if several lanes share the body.
         body_id: Option<u64>,
-        /// Further words, each beginning with a letter: `ORIGINAL_SEQ_PREFIX` with the first number of a resent event, and
-        /// those that a later release has added.
+        /// Further words, each beginning with a letter: `ORIGINAL_SEQ_PREFIX` and `RECEIVED_PREFIX` with the first number
+        /// and time of a resent event, and those that a later release has added.
         unknown: Option<&'a str>,
     }
 }

@@ -75,6 +75,7 @@ fn body(format: BodyFormat, locale: &str, event_type: &str, json: &str) -> Value
         at_ms: 0,
         resend: true,
         original_seq: None,
+        first_at_ms: None,
         body: json.to_owned().into(),
     };
     let occasion = chat_body::occasion_of(&event, Duration::from_secs(2 * 86_400));

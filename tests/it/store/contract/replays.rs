@@ -2,8 +2,10 @@
 
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::EventId;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::lease::{Claim, Commit};
+use recadero_core::store::records::ResendFrom;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use recadero_core::store::short_forms::ShortForms;
 
@@ -14,6 +16,7 @@ promises! {
     a_replay_is_only_replaced_by_its_next_version,
     running_replays_are_found_by_partition,
     swallowed_events_are_remembered_until_a_replay_has_resent_them,
+    the_period_of_a_swallowed_copy_begins_when_its_event_was_received,
     dropped_and_delivered_events_can_be_resent_in_the_order_of_their_numbers,
 }
 
@@ -84,6 +87,24 @@ async fn swallowed_events_are_remembered_until_a_replay_has_resent_them(open: &O
     assert_eq!(missing_since_ms().await, None, "another replay changes nothing");
     let later_ms = swallow(25, "e4", captcha).await;
     assert_eq!(missing_since_ms().await, Some(later_ms));
+}
+
+async fn the_period_of_a_swallowed_copy_begins_when_its_event_was_received(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    let received_ms = fixture.now_ms();
+    fixture.publish(&["e1"]).await;
+    fixture.deliver(&fixture.lease(&lane("ep_a")).await).await;
+    for answer in ["ok", "<p>Verify you are human"] {
+        fixture.advance(HOUR);
+        let ids = [EventId::trusted("e1")];
+        fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Kept, &ids).await.expect("resend");
+        let mut commit = fixture.commit_of(&fixture.lease(&lane("ep_a")).await, Outcome::Delivered);
+        let row = std::sync::Arc::make_mut(&mut commit.row);
+        (row.status, row.excerpt) = (Some(200), answer.to_owned());
+        fixture.commit(&commit).await;
+    }
+    let swallowed = fixture.endpoint("ep_a").await.swallowed.expect("the second copy was swallowed");
+    assert_eq!(swallowed.since_ms..swallowed.until_ms, received_ms..fixture.now_ms() + 1);
 }
 
 async fn running_replays_are_found_by_partition(open: &Open) {

@@ -424,7 +424,7 @@ const JOURNAL_BUGS: &[Change] = &[
     ("Dropped.record_requeued(endpoint, event.seq, event.seq, event)", ""),
     ("drop .. ' ' .. RECORDS_COPIES_MARK", "drop"),
     ("if is_in_dropped_list(archived) then", "if true then"),
-    ("RECEIVED_PREFIX .. decimal(received_ms)", "RECEIVED_PREFIX .. now_text"),
+    ("RECEIVED_PREFIX .. decimal(event.at_ms)", "RECEIVED_PREFIX .. now_text"),
     ("if lane.endpoint.is_enabled == 0 then return 'held' end", ""),
     ("if next_from(lane, seq) == seq then", "if next_from(lane, seq) then"),
     (" and read_drop(drop).id == id then", " and false then"),

@@ -69,6 +69,7 @@ mod tests {
             at_ms: 0,
             resend: false,
             original_seq: None,
+            first_at_ms: None,
             body: Bytes::new(),
         };
         (id, Arc::new(event))

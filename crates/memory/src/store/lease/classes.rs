@@ -232,10 +232,11 @@ impl Recorder<'_, '_> {
     /// The request had the head of the lane, and its followers.
     fn record_swallowed(&mut self) {
         let now_ms = self.operation.now_ms;
-        let events = self.lane.events().take(1 + self.commit.followers.len());
-        let times: Vec<u64> = events.map(|(_, event)| event.at_ms).collect();
-        let (Some(first_ms), Some(last_ms)) = (times.iter().min(), times.iter().max()) else { return };
-        let (swallowed, warns) = Swallowed::record(self.endpoint.swallowed, *first_ms..last_ms + 1, now_ms);
+        let events = || self.lane.events().take(1 + self.commit.followers.len()).map(|(_, event)| event);
+        let first_ms = events().map(|event| event.first_at_ms.unwrap_or(event.at_ms)).min();
+        let last_ms = events().map(|event| event.at_ms).max();
+        let (Some(first_ms), Some(last_ms)) = (first_ms, last_ms) else { return };
+        let (swallowed, warns) = Swallowed::record(self.endpoint.swallowed, first_ms..last_ms + 1, now_ms);
         self.endpoint.swallowed = Some(swallowed);
         if warns {
             let notice = self.endpoint.warning(WarningCause::Swallowed, now_ms);

@@ -210,7 +210,8 @@ impl EndpointState {
         }
         let lane = self.route().lane(&self.workspace, event.contact);
         let original_seq = event.original_seq.or(Some(seq));
-        let event = QueuedEvent { at_ms: now_ms, resend: true, original_seq, ..event.clone() };
+        let first_at_ms = event.first_at_ms.or(Some(event.at_ms));
+        let event = QueuedEvent { at_ms: now_ms, resend: true, original_seq, first_at_ms, ..event.clone() };
         self.append(&lane, event, now_ms).then_some(lane)
     }
 
