@@ -33,7 +33,7 @@ use recadero_core::events::message::{Message, Properties, Tag};
 use recadero_core::events::sources::{Mapping, Origin, Origins, Source};
 use recadero_core::ids::{EndpointId, EventId, EventType};
 use recadero_core::json::Pointer;
-use recadero_core::routing::conditions::{Content, Pattern};
+use recadero_core::routing::conditions::{Content, PATTERN_BYTES_MAX, Pattern};
 use recadero_core::webhook::custom_headers::CustomHeaders;
 use recadero_core::webhook::headers::{HeaderInput, build};
 use recadero_core::webhook::sign::{KeyPair, Secret, private_key};
@@ -91,6 +91,58 @@ fn decode_event_of_source(bencher: Bencher) {
         redelivered: false,
     };
     bencher.bench(|| source.decode(black_box(&message), &types, MAX_EVENT_BYTES, || unreachable!()).unwrap());
+}
+
+/// One part of a pattern, which is repeated up to the limit, and one of the event. `#` stands for a number that differs each time.
+/// Nothing matches, so every part is looked at.
+const WORST_CONDITIONS: [(&str, &str, &str, &str); 13] = [
+    ("texts", r#"{"a":[…]}"#, r##""k#""##, r##""#""##),
+    ("numbers", r#"{"a":[…]}"#, "-1#", "#"),
+    ("objects", r#"{"a":{"b":[…]}}"#, r##""k#""##, r##"{"b":"#"}"##),
+    ("ignore case", r#"{"a":[…]}"#, r#"{"equals-ignore-case":"k#"}"#, r#""É#""#),
+    ("prefix", r#"{"a":[…]}"#, r#"{"prefix":"k#x"}"#, r##""k#""##),
+    ("suffix", r#"{"a":[…]}"#, r#"{"suffix":"x#"}"#, r##""k#""##),
+    ("numeric", r#"{"a":[…]}"#, r#"{"numeric":["=",#.5]}"#, "#"),
+    ("cidr", r#"{"a":[…]}"#, r#"{"cidr":"1::#/128"}"#, r#""2::1""#),
+    ("anything-but", r#"{"a":[{"anything-but":[…]}]}"#, "#", "1"),
+    ("several anything-but", r#"{"a":[…]}"#, r#"{"anything-but":1}"#, "1"),
+    ("wildcard", r#"{"a":[…]}"#, r#"{"wildcard":"*k#x*"}"#, r##""k#""##),
+    ("or", r#"{"$or":[…]}"#, r#"{"a":["k#"]}"#, r##""#""##),
+    ("or of objects", r#"{"a":{"$or":[…]}}"#, r#"{"b":[-1#]}"#, r#"{"b":#}"#),
+];
+
+/// A list of numbered parts that fits into so many bytes.
+fn numbered(part: &str, bytes: usize) -> String {
+    let mut list = part.replace('#', "0");
+    for next in (1..).map(|number| part.replace('#', &number.to_string())) {
+        if list.len() + 1 + next.len() > bytes {
+            break;
+        }
+        list = list + "," + &next;
+    }
+    list
+}
+
+/// One event and the 256 KiB of conditions that a workspace may have.
+fn match_workspace(bencher: Bencher, operator: &str, body: impl Fn(&str) -> String) {
+    let (_, frame, test, value) = WORST_CONDITIONS.into_iter().find(|(name, ..)| *name == operator).unwrap();
+    let pattern = frame.replace('…', &numbered(test, PATTERN_BYTES_MAX - frame.len()));
+    let patterns: Vec<Pattern> = (0..64).map(|_| Pattern::parse(&pattern).unwrap()).collect();
+    let body = body(value);
+    bencher.bench(|| {
+        let content = Content::new(black_box(&body));
+        assert!(!patterns.iter().any(|pattern| pattern.matches(&content)));
+    });
+}
+
+#[divan::bench(args = WORST_CONDITIONS.map(|(name, ..)| name), consts = [1 << 10, 64 << 10], max_time = 1)]
+fn conditions_on_an_array<const BYTES: usize>(bencher: Bencher, operator: &str) {
+    match_workspace(bencher, operator, |value| format!(r#"{{"a":[{}]}}"#, numbered(value, BYTES)));
+}
+
+#[divan::bench(args = ["texts", "ignore case", "prefix", "suffix", "wildcard", "or"], consts = [1 << 10, 64 << 10], max_time = 1)]
+fn conditions_on_a_text<const BYTES: usize>(bencher: Bencher, operator: &str) {
+    match_workspace(bencher, operator, |_| format!(r#"{{"a":"{}"}}"#, numbered("É k# x", BYTES)));
 }
 
 /// Patterns that make a matcher with backtracking take exponential or quadratic time, on a value of this size.

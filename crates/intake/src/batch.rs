@@ -28,6 +28,7 @@ use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::observe::trace::{StartedSpan, Traces};
 use recadero_core::store::Result;
 use recadero_core::store::append::{AppendOutcome, AppendStore, Appender, ReadyNotifier};
+use tokio::time::Instant;
 
 pub(super) use self::isolate_poison::Quarantine;
 use self::parts::Parts;
@@ -79,8 +80,17 @@ pub(super) struct Batch {
 pub(super) struct Item {
     message: Message,
     prepared: PreparedEvent,
-    /// The cached result of [`Item::copies`].
-    copies: Option<u64>,
+    /// The cached result of [`Item::cost`].
+    cost: Option<Cost>,
+}
+
+/// What it takes to route and store an event.
+#[derive(Clone, Copy)]
+pub(super) struct Cost {
+    /// The number of its lanes.
+    pub(super) copies: u64,
+    /// How long it has taken to find them. Conditions can make that long.
+    pub(super) routing_time: Duration,
 }
 
 struct PreparedEvent {
@@ -191,15 +201,18 @@ impl Item {
         size_of::<PreparedEvent>() + self.prepared.event.body.len().saturating_sub(self.message.body.len())
     }
 
-    /// The number of lanes that the event goes to, or `None` if the routing of its workspace is not cached.
-    pub(super) fn copies(&mut self, context: &AppendContext<'_>) -> Option<u64> {
-        if self.copies.is_none() {
-            let routing = context.routing_cache.get(self.workspace());
-            let count =
-                || routing.lane_count(&self.prepared.event, context.plans.of(&self.prepared.event.event_type)) as u64;
-            self.copies = (routing.version() > 0).then(count);
+    /// `None` if the routing of its workspace is not cached.
+    pub(super) fn cost(&mut self, context: &AppendContext<'_>) -> Option<Cost> {
+        let event = &self.prepared.event;
+        if self.cost.is_none() {
+            let routing = context.routing_cache.get(&event.workspace);
+            if routing.version() > 0 {
+                let began_at = Instant::now();
+                let copies = routing.lane_count(event, context.plans.of(&event.event_type)) as u64;
+                self.cost = Some(Cost { copies, routing_time: began_at.elapsed() });
+            }
         }
-        self.copies
+        self.cost
     }
 
     /// Reports that the store has answered, and keeps what [`Report::emit`] needs. The body must not wait for the
@@ -251,7 +264,7 @@ impl Decoder<'_> {
                 parts: Mutex::default(),
                 is_unfinished: AtomicBool::new(false),
             },
-            copies: None,
+            cost: None,
         })
     }
 }

@@ -1,11 +1,14 @@
 //! The events that a router has received but not yet put into a batch. Bounded by the prefetch.
 
 use std::collections::{HashMap, HashSet, VecDeque};
+use std::time::Duration;
 
 use recadero_core::events::message::Message;
 use recadero_core::flow::batching::fitting_prefix;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::millis;
 
-use crate::batch::{AppendContext, Decoder, Item};
+use crate::batch::{AppendContext, Cost, Decoder, Item};
 use crate::fair::FairScheduler;
 use crate::rejecter::Rejected;
 use crate::session::PREFETCH_SHARE;
@@ -24,6 +27,11 @@ const BATCH_COPIES_MAX: u64 = 1_024;
 const SHARE_COPIES_MAX: u64 = BATCH_COPIES_MAX / 4;
 /// The assumed cost of further events of a workspace whose endpoints are not known yet.
 const UNKNOWN_COPIES: u64 = 128;
+/// If conditions take this long for an event, that time counts as copies. The later events of its workspace are assumed to cost
+/// as much, because routing them all would already delay the others.
+const SLOW_ROUTING: Duration = Duration::from_millis(1);
+/// The time of Redis for one copy, in microseconds.
+const COPY_US: u64 = 20;
 
 /// Events in queue order, except that those which were put back come first.
 pub(super) struct EventBuffer {
@@ -120,10 +128,21 @@ impl EventBuffer {
     /// The costs of the oldest events, in copies.
     fn costs(&mut self, count_max: usize, context: &AppendContext<'_>) -> Vec<u64> {
         let mut unknown = HashSet::new();
-        let cost = |event: &mut Item| match event.copies(context) {
-            Some(copies) => 1 + copies,
-            None if unknown.insert(event.workspace().clone()) => 1,
-            None => UNKNOWN_COPIES,
+        let mut slow: HashMap<WorkspaceId, u64> = HashMap::new();
+        let cost = |event: &mut Item| {
+            if let Some(cost) = slow.get(event.workspace()) {
+                return *cost;
+            }
+            match event.cost(context) {
+                Some(Cost { copies, routing_time }) if routing_time >= SLOW_ROUTING => {
+                    let cost = 1 + copies + millis(routing_time) * 1_000 / COPY_US;
+                    slow.insert(event.workspace().clone(), cost);
+                    cost
+                }
+                Some(Cost { copies, .. }) => 1 + copies,
+                None if unknown.insert(event.workspace().clone()) => 1,
+                None => UNKNOWN_COPIES,
+            }
         };
         self.events.iter_mut().take(count_max).map(cost).collect()
     }

@@ -5,6 +5,9 @@
 //!
 //! Numbers are compared exactly, because ids often have more digits than a float can hold.
 //!
+//! A list of tests costs about one lookup for each value of the event. Wildcards, the objects of `$or` and several
+//! `anything-but` in one list are tried one by one, so the intake makes a workspace pay for the time that they take.
+//!
 //! These points differ from EventBridge:
 //!
 //! - A path can stand inside and outside `$or`, and must then match both times. `$or` is never the name of a field.
@@ -22,6 +25,7 @@ mod pattern_json;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod value_set;
 mod wildcard;
 
 use std::collections::BTreeMap;

@@ -1,6 +1,7 @@
 //! The content of an event, as patterns see it.
 //!
-//! Only the parts that a pattern looks at are parsed, and only once, however many endpoints have patterns.
+//! Only the parts that a pattern looks at are parsed, and only once, however many endpoints have patterns. The same holds for
+//! the forms in which values are compared.
 //!
 //! A dot in a name means nesting: `{"a.b": 1, "a": {"c": 2}}` is seen as `{"a": {"b": 1, "c": 2}}`.
 
@@ -8,16 +9,30 @@ use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::net::IpAddr;
 
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
+use unicase::UniCase;
+
+use super::value_set::{Point, Side};
+use crate::json::Decimal;
 
 /// A JSON value that is parsed when it is first looked at.
 #[derive(Debug)]
 pub struct Content<'a> {
     source: Source<'a>,
     value: OnceCell<Value<'a>>,
+    forms: OnceCell<Box<Forms>>,
+}
+
+/// A string or a number as some operators see it. Each is `None` if the value has no such form.
+#[derive(Default, Debug)]
+struct Forms {
+    folded: OnceCell<Option<String>>,
+    address: OnceCell<Option<IpAddr>>,
+    number: OnceCell<Option<Point>>,
 }
 
 #[derive(Debug)]
@@ -45,7 +60,7 @@ pub(super) enum Value<'a> {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Text<'a>(pub Cow<'a, [u8]>);
 
-/// The members of an object, in order.
+/// The members of an object. Those of an event are sorted by name, and those of verbatim content are in their order.
 #[derive(Debug)]
 pub(super) struct Members<'a>(pub Vec<(Text<'a>, Content<'a>)>);
 
@@ -65,21 +80,58 @@ impl<'a> Content<'a> {
     }
 
     fn of(source: Source<'a>) -> Self {
-        Self { source, value: OnceCell::new() }
+        Self { source, value: OnceCell::new(), forms: OnceCell::new() }
     }
 
     pub(super) fn value(&self) -> &Value<'a> {
         self.value.get_or_init(|| match &self.source {
             Source::Json(json) if json.starts_with('{') => {
-                let RawMembers(members) = parse(json);
+                let RawMembers(mut members) = parse(json);
                 let has_dot = members.iter().any(|(name, _)| name.0.contains(&b'.'));
-                Value::Object(if has_dot { Members::nested(members) } else { Members::of(members, Self::new) })
+                if has_dot {
+                    return Value::Object(Members::nested(members));
+                }
+                members.sort_by(|(one, _), (other, _)| one.0.cmp(&other.0));
+                Value::Object(Members::of(members, Self::new))
             }
             Source::Json(json) => Value::parse(json, Self::new),
             Source::Verbatim(json) => Value::parse(json, Self::verbatim),
             Source::Joined(parts) => Value::join(parts),
         })
     }
+
+    /// The string with its case [folded](fold_case).
+    pub(super) fn folded(&self) -> Option<&str> {
+        self.forms().folded.get_or_init(|| self.text().map(fold_case)).as_deref()
+    }
+
+    pub(super) fn address(&self) -> Option<&IpAddr> {
+        self.forms().address.get_or_init(|| self.text()?.parse().ok()).as_ref()
+    }
+
+    pub(super) fn number(&self) -> Option<&Point> {
+        let parse = || match self.value() {
+            Value::Number(number) => Some(Point::Near(Decimal::parse(number), Side::Exactly)),
+            _ => None,
+        };
+        self.forms().number.get_or_init(parse).as_ref()
+    }
+
+    fn forms(&self) -> &Forms {
+        self.forms.get_or_init(Box::default)
+    }
+
+    fn text(&self) -> Option<&str> {
+        match self.value() {
+            Value::Text(text) => std::str::from_utf8(&text.0).ok(),
+            _ => None,
+        }
+    }
+}
+
+/// Unicode's full case folding: `straße` and `STRASSE` have the same result.
+pub(super) fn fold_case(text: &str) -> String {
+    UniCase::new(text).to_folded_case()
 }
 
 impl<'a> Value<'a> {
@@ -108,7 +160,7 @@ impl<'a> Value<'a> {
         }
         if !members.is_empty() {
             let object = Self::Object(Members::nested(members));
-            values.push(Content { source: Source::Joined(Vec::new()), value: object.into() });
+            values.push(Content { value: object.into(), ..Content::of(Source::Joined(Vec::new())) });
         }
         Self::Array(values)
     }
@@ -144,8 +196,10 @@ impl<'a> Members<'a> {
         Self(groups.into_iter().map(|(name, parts)| (Text(name), Content::of(Source::Joined(parts)))).collect())
     }
 
+    /// The first member of an event's object with this name.
     pub fn get(&self, name: &[u8]) -> Option<&Content<'a>> {
-        self.0.iter().find(|(known, _)| *known.0 == *name).map(|(_, value)| value)
+        let (known, value) = self.0.get(self.0.partition_point(|(known, _)| *known.0 < *name))?;
+        (*known.0 == *name).then_some(value)
     }
 }
 

@@ -1,11 +1,9 @@
 //! What a pattern consists of, and how it matches.
 
-use std::net::IpAddr;
-
 use ipnet::IpNet;
-use unicase::UniCase;
 
 use super::content::{Content, Members, Value};
+use super::value_set::ValueSet;
 use super::wildcard::Wildcard;
 use crate::json::Decimal;
 
@@ -21,8 +19,8 @@ pub(super) struct FieldPatterns {
 pub(super) enum FieldPattern {
     /// The field is an object that matches.
     Object(FieldPatterns),
-    /// The field passes one of these tests.
-    AnyOf(Vec<Test>),
+    /// The field passes one of a list of tests.
+    AnyOf(Box<ValueSet>),
 }
 
 /// A test of a value.
@@ -52,7 +50,7 @@ pub(super) enum Literal {
 #[derive(Debug)]
 pub(super) struct TextTest {
     pub anchor: Anchor,
-    /// [Folded](fold_case) if the case is ignored.
+    /// [Folded](super::content::fold_case) if the case is ignored.
     pub text: String,
     pub ignores_case: bool,
 }
@@ -97,80 +95,7 @@ impl FieldPattern {
     fn matches(&self, value: Option<&Content<'_>>) -> bool {
         match self {
             Self::Object(fields) => fields.matches(value),
-            Self::AnyOf(tests) => tests.iter().any(|test| match test {
-                // Only a value that a test can pass exists: no object and no empty list.
-                Test::Exists(false) => !value.is_some_and(|value| Test::Exists(true).passes(value)),
-                test => value.is_some_and(|value| test.passes(value)),
-            }),
-        }
-    }
-}
-
-impl Test {
-    /// Tests a value, or the elements of an array, of which one has to pass.
-    fn passes(&self, value: &Content<'_>) -> bool {
-        match value.value() {
-            Value::Array(elements) => elements.iter().any(|element| self.passes(element)),
-            Value::Object(_) => false,
-            scalar => self.passes_scalar(scalar),
-        }
-    }
-
-    fn passes_scalar(&self, value: &Value<'_>) -> bool {
-        let text = || match value {
-            Value::Text(text) => std::str::from_utf8(&text.0).ok(),
-            _ => None,
-        };
-        match (self, value) {
-            (Self::Exists(exists), _) => *exists,
-            (Self::Equals(Literal::Text(wanted)), Value::Text(text)) => **wanted == *text.0,
-            (Self::Equals(Literal::Number(wanted)), Value::Number(number)) => *wanted == Decimal::parse(number),
-            (Self::Equals(Literal::Constant(wanted)), Value::Constant(constant)) => **wanted == **constant,
-            (Self::Text(test), _) => text().is_some_and(|text| test.passes(text)),
-            (Self::Wildcard(wildcard), _) => text().is_some_and(|text| wildcard.matches(text)),
-            (Self::Cidr(network), _) => {
-                text().and_then(|text| text.parse::<IpAddr>().ok()).is_some_and(|address| network.contains(&address))
-            }
-            (Self::NoneOf(tests), value) => !tests.iter().any(|test| test.passes_scalar(value)),
-            (Self::Numeric(range), Value::Number(number)) => {
-                let number = Decimal::parse(number);
-                range.iter().all(|(comparison, bound)| comparison.holds(&number, bound))
-            }
-            _ => false,
-        }
-    }
-}
-
-/// Unicode's full case folding: `straße` and `STRASSE` have the same result.
-pub(super) fn fold_case(text: &str) -> String {
-    UniCase::new(text).to_folded_case()
-}
-
-impl TextTest {
-    fn passes(&self, text: &str) -> bool {
-        let folded;
-        let text = if self.ignores_case {
-            folded = fold_case(text);
-            &folded
-        } else {
-            text
-        };
-        match self.anchor {
-            Anchor::Whole => text == self.text,
-            Anchor::Beginning => text.starts_with(&self.text),
-            Anchor::End => text.ends_with(&self.text),
-        }
-    }
-}
-
-impl Comparison {
-    fn holds(self, number: &Decimal, bound: &Decimal) -> bool {
-        match self {
-            Self::Equal => number == bound,
-            Self::Less => number < bound,
-            Self::LessOrEqual => number <= bound,
-            Self::Greater => number > bound,
-            Self::GreaterOrEqual => number >= bound,
+            Self::AnyOf(values) => values.matches(value),
         }
     }
 }

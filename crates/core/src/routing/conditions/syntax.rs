@@ -5,8 +5,9 @@
 
 use std::fmt::Display;
 
-use super::content::{Content, Text, Value};
-use super::matching::{Anchor, Comparison, FieldPattern, FieldPatterns, Literal, Test, TextTest, fold_case};
+use super::content::{Content, Text, Value, fold_case};
+use super::matching::{Anchor, Comparison, FieldPattern, FieldPatterns, Literal, Test, TextTest};
+use super::value_set::{ValueSet, range_of};
 use super::wildcard::Wildcard;
 use super::{PATTERN_BYTES_MAX, PATTERN_LEVELS_MAX};
 use crate::json;
@@ -109,7 +110,7 @@ impl Findings {
                             "is named twice, because a dot means nesting; write its values in one list",
                         );
                     }
-                    parent.fields.push((last.into(), FieldPattern::AnyOf(tests)));
+                    parent.fields.push((last.into(), FieldPattern::AnyOf(Box::new(ValueSet::of(tests)))));
                 }
                 _ => return error(&path, "must be a list of values, such as [\"text\"], or an object"),
             }
@@ -145,7 +146,7 @@ impl Findings {
             "anything-but" => self.none_of(operand, path),
             "numeric" => {
                 let range = numeric(operand, path)?;
-                if is_empty(&range) {
+                if range_of(range.clone()).is_empty() {
                     self.add_flaw(path, "numeric can never match, because no number is in its range; check its bounds");
                 }
                 Ok(Test::Numeric(range))
@@ -240,7 +241,9 @@ fn text_test(operator: &str, operand: &Content<'_>, path: Path<'_>) -> Result<Te
     };
     // `{"prefix": {"equals-ignore-case": "a"}}`
     let inner = match operand.value() {
-        Value::Object(members) if !matches!(anchor, Anchor::Whole) => members.get(b"equals-ignore-case"),
+        Value::Object(members) if !matches!(anchor, Anchor::Whole) => {
+            members.0.iter().find(|(name, _)| *name.0 == *b"equals-ignore-case").map(|(_, text)| text)
+        }
         _ => None,
     };
     match inner.unwrap_or(operand).value() {
@@ -273,16 +276,6 @@ fn numeric(operand: &Content<'_>, path: Path<'_>) -> Result<Vec<(Comparison, Dec
         range.push((comparison, Decimal::parse(number)));
     }
     if range.is_empty() { invalid() } else { Ok(range) }
-}
-
-/// Whether no number fulfils all comparisons.
-fn is_empty(range: &[(Comparison, Decimal)]) -> bool {
-    use Comparison::{Greater, GreaterOrEqual, Less, LessOrEqual};
-    let mut lower = range.iter().filter(|(comparison, _)| !matches!(comparison, Less | LessOrEqual));
-    let upper = range.iter().filter(|(comparison, _)| !matches!(comparison, Greater | GreaterOrEqual));
-    lower.any(|(above, low)| {
-        upper.clone().any(|(below, high)| low > high || (low == high && (*above == Greater || *below == Less)))
-    })
 }
 
 fn shown(text: &Text<'_>) -> String {

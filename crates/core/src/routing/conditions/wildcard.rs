@@ -1,5 +1,7 @@
 //! Texts in which `*` stands for any characters.
 
+use memchr::memmem;
+
 /// A text with wildcards.
 #[derive(Debug)]
 pub(super) struct Wildcard {
@@ -35,9 +37,14 @@ impl Wildcard {
     }
 
     /// Takes linear time: the first place of each part is as good as any later one, so nothing is tried twice.
-    pub fn matches(&self, text: &str) -> bool {
-        let Some((last, middle)) = self.after_stars.split_last() else { return text == self.first };
-        let between = text.strip_prefix(&self.first).and_then(|rest| rest.strip_suffix(last));
-        between.and_then(|text| middle.iter().try_fold(text, |rest, part| Some(rest.split_once(part)?.1))).is_some()
+    pub fn matches(&self, text: &[u8]) -> bool {
+        let Some((last, middle)) = self.after_stars.split_last() else { return text == self.first.as_bytes() };
+        let between = text.strip_prefix(self.first.as_bytes()).and_then(|rest| rest.strip_suffix(last.as_bytes()));
+        let Some(mut rest) = between else { return false };
+        for part in middle {
+            let Some(position) = memmem::find(rest, part.as_bytes()) else { return false };
+            rest = &rest[position + part.len()..];
+        }
+        true
     }
 }

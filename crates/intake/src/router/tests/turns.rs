@@ -6,12 +6,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
+use recadero_core::routing::conditions::Pattern;
+use recadero_core::store::AdminStore;
 use recadero_core::store::StoreError;
+use recadero_core::store::records::Config;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Failure, Op};
-use super::fixture::RouterFixture;
+use super::fixture::{EXCHANGE, RouterFixture};
 
 /// The number of endpoints of the workspace that floods the queue.
 const ENDPOINTS: usize = 100;
@@ -257,4 +262,46 @@ async fn with_a_raised_prefetch_an_event_behind_a_long_burst_does_not_wait_for_i
     let position = appended.lock().iter().position(|id| id == "acme-0").unwrap();
     assert!(position < 600, "{position} events were appended before the one of another workspace");
     assert_eq!(fixture.delivered_to("flood", "ep_0").await, numbered("flood", 5_000));
+}
+
+/// On real time, because the time of conditions is measured.
+#[tokio::test]
+async fn events_whose_conditions_take_long_delay_only_their_own_workspace() {
+    let fixture = RouterFixture::new().await;
+    let (workspace, event_type) = (WorkspaceId::trusted("flood"), EventType::trusted("message.sent"));
+    fixture.connect("flood").await;
+    let pattern = format!(r#"{{"a":{{"$or":[{}]}}}}"#, [r#"{"b":[2]}"#; 400].join(","));
+    let mut config = Config::for_tests();
+    config.events = vec![event_type.clone()];
+    config.conditions.set(event_type.clone(), Some(Pattern::parse(&pattern).unwrap()));
+    for number in 0..4 {
+        let endpoint = EndpointId::trusted(format!("ep_{number}"));
+        fixture.memory.put_endpoint(&workspace, &endpoint, &config).await.unwrap();
+    }
+    let body = format!(r#"{{"a":[{}]}}"#, [r#"{"b":1}"#; 100].join(","));
+    let publish = |number| {
+        let id = EventId::trusted(format!("flood-{number}"));
+        OutgoingMessage::event(EXCHANGE, &workspace, &event_type, Some(&id), body.clone().into())
+    };
+    let appended = Arc::new(Mutex::new(Vec::new()));
+    let order = Arc::clone(&appended);
+    fixture.faults.check(move |items| {
+        order.lock().extend(items.iter().map(|item| item.id.to_string()));
+        None
+    });
+    let stop = CancellationToken::new();
+    tokio::join!(fixture.router(PREFETCH).run(stop.clone()), async {
+        // Workspaces whose routing is not known yet take turns anyway.
+        fixture.broker.publish(vec![publish(0)]).await.unwrap();
+        fixture.until("the routing is known", || fixture.broker.depth() == (0, 0)).await;
+        let (acme, id) = (WorkspaceId::trusted("acme"), EventId::trusted("acme-0"));
+        let neighbour = OutgoingMessage::event(EXCHANGE, &acme, &event_type, Some(&id), "{}".into());
+        fixture.broker.publish((1..60).map(publish).chain([neighbour]).collect()).await.unwrap();
+        fixture.until("the queue is empty", || fixture.broker.depth() == (0, 0)).await;
+        stop.cancel();
+    });
+    let appended = appended.lock().clone();
+    let position = appended.iter().position(|id| id == "acme-0").unwrap();
+    assert!(position < 30, "{position} events were appended before that of another workspace");
+    assert_eq!(appended_ids("flood", &appended), numbered("flood", 60));
 }
