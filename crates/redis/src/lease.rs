@@ -5,6 +5,7 @@ mod followers;
 mod next_events;
 pub(crate) mod scripts;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,6 +31,7 @@ use crate::connection::reply::corrupt;
 use crate::encoding::record::Record;
 use crate::encoding::stored_config;
 use crate::lanes::event::StoredEvent;
+use crate::replication::watch::WATCH_EVERY;
 use crate::schema::constants::HEALTHY;
 use crate::schema::{AttemptRecord, ClaimArguments, LeaseReply};
 use crate::scripts::Call as _;
@@ -68,7 +70,11 @@ impl LeaseStore for RedisStore {
         let commit = async {
             let mut results = Vec::with_capacity(commits.len());
             for commits in distinct_lanes(commits, |commit| &commit.lane) {
-                results.extend(self.commit_group(commits).await?);
+                let mut commits = Cow::Borrowed(commits);
+                if self.is_primary_doubted(&commits[0].lane).await? {
+                    commits.to_mut().iter_mut().for_each(|commit| commit.wants_next = false);
+                }
+                results.extend(self.commit_group(&commits).await?);
             }
             Ok(results)
         };
@@ -143,6 +149,9 @@ impl RedisStore {
     }
 
     async fn claim_group(&self, requests: &[ClaimRequest], cache: &mut [Option<CachedConfig>]) -> Result<Vec<Claim>> {
+        if self.is_primary_doubted(&requests[0].lane).await? {
+            return Ok(vec![Claim::Waiting(WATCH_EVERY); requests.len()]);
+        }
         let (frame, order) = self.lanes_in_order(requests, |request| &request.lane);
         let request = |position: &usize| {
             let ClaimRequest { token, ref config, takeover_until_ms, .. } = requests[*position];

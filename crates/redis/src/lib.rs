@@ -84,13 +84,15 @@ mod scans;
 mod schema;
 mod scripts;
 
+use crate::connection::Connection;
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use recadero_core::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::ids::LaneId;
+use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::leases::clock_steps::ClockWatch;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
@@ -285,6 +287,18 @@ impl RedisStore {
         connections.with_connection(async |connection| replication.confirm(connector, connection, &keys).await).await?;
         borrowed.give_back();
         Ok(result)
+    }
+
+    /// Whether the primary of a lane may have been replaced. Its commits would then be lost, and their events sent again.
+    async fn is_primary_doubted(&self, lane: &LaneId) -> Result<bool> {
+        let Some(replication) = self.replication.as_ref().filter(|replication| replication.has_doubts()) else {
+            return Ok(false);
+        };
+        let keys = self.counter_keys([Partition::of(&lane.workspace, self.partitions)]);
+        let is_doubted = async |connection: &mut Connection| {
+            Ok(connection.by_primary(&keys).iter().any(|(primary, _)| replication.doubts(primary)))
+        };
+        self.connections.with_connection(is_doubted).await
     }
 
     /// The counters that are written before waiting for writes to these partitions. One is enough for a single server.

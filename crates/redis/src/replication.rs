@@ -6,7 +6,8 @@
 //! the rules for which those are. A primary without replicas costs no command per write.
 //!
 //! A primary that Sentinel has replaced accepts writes for ten more seconds. Appends and users' changes wait for the
-//! replicas. Claims and commits do not, so a failover can repeat deliveries. Three details make the wait safe:
+//! replicas. Claims and commits do not, so a failover can repeat deliveries. To keep those few, no lane is leased while a primary
+//! is *doubted*: a replica that it waits for is gone, and may have been promoted. Three details make the wait safe:
 //!
 //! - `WAIT` covers only the writes of the same connection. So the intake has a connection of its own, and closes it at
 //!   the first error.
@@ -20,7 +21,7 @@
 mod replicas;
 pub(crate) mod watch;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
@@ -61,6 +62,8 @@ pub(super) struct Replication {
 #[derive(Default)]
 struct State {
     primaries: BTreeMap<String, Replicas>,
+    /// The addresses of those that may have been replaced.
+    doubted: BTreeSet<String>,
     /// When all primaries were last seen without replicas.
     alone_at: Option<Instant>,
     /// Whether `WAIT` and `INFO` are refused. `None` until they were tried.
@@ -95,6 +98,17 @@ impl Replication {
     pub fn is_needed(&self) -> bool {
         let state = self.state.lock();
         state.is_refused != Some(true) && state.alone_at.is_none_or(|at| at.elapsed() >= ALONE_FOR)
+    }
+
+    /// Whether any primary is doubted.
+    pub fn has_doubts(&self) -> bool {
+        let state = self.state.lock();
+        state.is_refused != Some(true) && !state.doubted.is_empty()
+    }
+
+    /// Whether a primary may have been replaced, so that its writes would be lost.
+    pub fn doubts(&self, primary: &Primary) -> bool {
+        self.state.lock().doubted.contains(&primary.address)
     }
 
     /// Waits until the replicas have what was written over this connection, on the primaries that store these keys. Each
@@ -146,7 +160,9 @@ impl Replication {
         let is_settled = steps.iter().all(|step| matches!(step, Ok(Progress::Confirmed)));
         let mut state = self.state.lock();
         if !connection.is_outdated() {
-            state.primaries.retain(|address, _| primaries.iter().any(|primary| primary.address == *address));
+            let is_primary = |address: &String| primaries.iter().any(|primary| primary.address == *address);
+            state.primaries.retain(|address, _| is_primary(address));
+            state.doubted.retain(is_primary);
         }
         // Under Sentinels, a replica can connect and be promoted between two observations.
         let is_alone = is_settled && !connector.has_sentinels() && state.primaries.values().all(Replicas::is_empty);
@@ -199,7 +215,13 @@ impl Replication {
         }
         let is_too_early = !connector.has_failovers()
             && self.with_replicas_of(primary, &status, |replicas| replicas.is_too_early(&status, now));
-        Ok(match self.assess(connector, primary, &status, confirmed).await {
+        let assessed = self.assess(connector, primary, &status, confirmed).await;
+        if is_too_early || self.with_replicas(primary, |replicas| replicas.may_have_promoted_one()) {
+            self.state.lock().doubted.insert(primary.address.clone());
+        } else {
+            self.state.lock().doubted.remove(&primary.address);
+        }
+        Ok(match assessed {
             Ok(true) if is_too_early => Progress::TooEarly,
             Ok(true) => Progress::Confirmed,
             Ok(false) => Progress::Pending(format!("a replica of {} has not confirmed the write", primary.address)),

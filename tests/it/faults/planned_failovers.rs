@@ -77,6 +77,33 @@ async fn sentinel_failovers_behind_haproxy_lose_nothing() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn behind_haproxy_a_failover_with_a_backlog_repeats_about_a_second_of_each_lane() {
+    with_sentinels(1, sized(1, 10), Load::BacklogThroughHaproxy).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn deliveries_wait_for_a_lost_replica_only_as_long_as_it_may_have_been_promoted() {
+    let mut servers = start_replicated(1).await;
+    let receiver = Receiver::start(|_| Response::ok().after(Duration::from_millis(20))).await;
+    let rabbit = Rabbit::shared().await;
+    let installation = Installation::durable(&servers[0].url(), rabbit.url()).with("RECADERO_DURABILITY", "replica");
+    let process = installation.serve().await;
+    create_endpoints(&process, &receiver, &[1]).await;
+    let ledger = Traffic::start(rabbit.url(), TrafficPlan { batch: 400, ..TrafficPlan::new(1, 400) }).finish().await;
+    until("all events are stored", TIMEOUT, async || metric(&process, "events_routed_total", "").await >= 400.0).await;
+
+    servers[1].kill();
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let delivered = receiver.count();
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    assert!(receiver.count() == delivered && delivered < 400, "{delivered}, and then {}", receiver.count());
+    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    assert_eq!(ledger.verify(&receiver, &[1]).repeats, 0);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn behind_haproxy_a_dead_replica_is_awaited_for_thirty_seconds_only_if_sentinels_are_seen() {
     for (has_sentinel, rule, seconds, finding) in [
         (true, "+pubsub", 30, "Sentinels watch the server"),
@@ -160,6 +187,7 @@ enum Load {
     Traffic,
     TrafficThroughHaproxy,
     Backlog,
+    BacklogThroughHaproxy,
 }
 
 async fn with_sentinels(replicas: usize, failovers: usize, load: Load) {
@@ -186,7 +214,12 @@ async fn with_sentinels(replicas: usize, failovers: usize, load: Load) {
             let proxy = Haproxy::start(&servers, 60).await;
             under_traffic(&proxy.url(), failovers, fail_over).await;
         }
-        Load::Backlog => with_backlog(&url, failovers, fail_over).await,
+        Load::Backlog => with_backlog(&url, failovers, 2, fail_over).await,
+        Load::BacklogThroughHaproxy => {
+            let proxy = Haproxy::start(&servers, 60).await;
+            // A lane delivers 50 events in a second.
+            with_backlog(&proxy.url(), failovers, 75, fail_over).await;
+        }
     }
 }
 
@@ -236,7 +269,7 @@ async fn until_replicated<'a>(servers: &[&'a Redis]) -> &'a Redis {
 }
 
 /// Four lanes never run out of events: the receiver takes 20 ms for each, and 200 per second are added to 1,000.
-async fn with_backlog(redis_url: &str, failovers: usize, fail_over: impl AsyncFn(usize)) {
+async fn with_backlog(redis_url: &str, failovers: usize, repeats_max: usize, fail_over: impl AsyncFn(usize)) {
     let lanes = [1; 4];
     let receiver = Receiver::start(|_| Response::ok().after(Duration::from_millis(20))).await;
     let rabbit = Rabbit::shared().await;
@@ -254,7 +287,7 @@ async fn with_backlog(redis_url: &str, failovers: usize, fail_over: impl AsyncFn
     let findings = ledger.verify(&receiver, &lanes);
     let lost_writes = metric(&process, "store_setbacks_total", "").await as u64;
     findings.report(&[("failovers", failovers.into()), ("lost writes", lost_writes.into())]);
-    assert!(findings.repeats_per_lane_max <= 2 * failovers, "{findings}");
+    assert!(findings.repeats_per_lane_max <= repeats_max * failovers, "{findings}");
 }
 
 async fn under_traffic(redis_url: &str, failovers: usize, fail_over: impl AsyncFn(usize)) {

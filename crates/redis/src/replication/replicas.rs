@@ -171,7 +171,12 @@ impl Replicas {
 
     /// Whether a write is safe that `confirmed` replicas had confirmed just before the last observation.
     pub fn are_enough(&self, confirmed: usize) -> bool {
-        confirmed >= self.awaited() && self.are_connected() && !self.has_rival()
+        confirmed >= self.awaited() && !self.may_have_promoted_one()
+    }
+
+    /// Whether two servers may act as the primary. A replica that is only behind has not been promoted.
+    pub fn may_have_promoted_one(&self) -> bool {
+        !self.are_connected() || self.has_rival()
     }
 
     fn are_connected(&self) -> bool {

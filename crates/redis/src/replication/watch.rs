@@ -9,7 +9,7 @@ use crate::connection::{Connection, ConnectionPool};
 use crate::replication::Replication;
 
 /// The pause between two looks at the servers.
-const WATCH_EVERY: Duration = Duration::from_millis(500);
+pub(crate) const WATCH_EVERY: Duration = Duration::from_millis(500);
 
 /// Starts to watch the servers, until the result is dropped. See [`Replication::observe`] for `tries_wait`.
 ///
