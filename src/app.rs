@@ -12,6 +12,7 @@ use recadero_core::messaging::broker::Broker;
 use recadero_core::messaging::publisher::Publisher;
 use recadero_core::observe::telemetry::{IntakeStop, Telemetry, TelemetryEvent};
 use recadero_core::process::clock::Clock;
+use recadero_core::process::roles::Role;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::security::sha256;
 use recadero_core::settings::policy::Policy;
@@ -310,16 +311,17 @@ fn router(
         plans: options.policy.plans.clone(),
         store_wait_max: router::STORE_WAIT_MAX,
         seed: u64::from_le_bytes([a, b, c, d, e, f, g, h]).wrapping_add(queue as u64),
-        process: options.name.clone(),
         id_conflicts: options.policy.id_conflicts,
         keeps_unrouted: options.policy.keeps_unrouted_events(),
     };
+    let store = components.store.clone();
     let components = router::Components {
         broker: components.broker.clone(),
         store: components.store.clone(),
         ephemeral_store: components.store.clone(),
         ready_notifier: Arc::new(announcer.clone()),
         intake_health: health.clone(),
+        routers: Arc::new(move || store.census().unwrap_or_default().of(Role::Router)),
         clock: components.clock.clone(),
         telemetry: components.telemetry.clone(),
     };

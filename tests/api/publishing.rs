@@ -30,7 +30,7 @@ async fn consume_all(service: &Service) -> Vec<Message> {
     if ready == 0 {
         return Vec::new();
     }
-    let mut subscription = service.broker.subscribe(0, 1000, None).await.unwrap();
+    let mut subscription = service.broker.subscribe(0, 1000).await.unwrap();
     let messages = subscription.next(1000).await.unwrap();
     subscription.ack(Tag(u64::MAX)).await.unwrap();
     messages

@@ -4,7 +4,6 @@
 //! subscription becomes the active one. A paused process misses heartbeats and so loses its connection.
 
 use std::collections::VecDeque;
-use std::num::NonZeroU16;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use async_trait::async_trait;
@@ -132,12 +131,7 @@ impl Broker for Connection {
         Ok(())
     }
 
-    async fn subscribe(
-        &self,
-        _: usize,
-        prefetch: u16,
-        _: Option<NonZeroU16>,
-    ) -> Result<Box<dyn Subscription>, BrokerError> {
+    async fn subscribe(&self, _: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
         self.process.step().await;
         let mut queue = self.shared.queue();
         queue.last_id += 1;

@@ -7,13 +7,12 @@
 //! - lapin cancels a consumer that is dropped on an open channel. A cancelled consumer keeps its unacknowledged messages, while
 //!   RabbitMQ already delivers later ones to the next consumer. That breaks the order.
 
-use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use futures_util::StreamExt;
 use lapin::message::Delivery;
 use lapin::options::{BasicConsumeOptions, BasicQosOptions};
-use lapin::types::{AMQPValue, FieldTable};
+use lapin::types::FieldTable;
 use lapin::{Channel, Consumer};
 
 use crate::error::{AmqpError, with_timeout};
@@ -38,20 +37,13 @@ impl ConsumerChannel {
     }
 
     /// Starts the consumer. An error or a cancellation closes the channel, because RabbitMQ may still start it.
-    pub(super) async fn consume(
-        mut self,
-        queue: &str,
-        prefetch: u16,
-        priority: Option<NonZeroU16>,
-    ) -> Result<Self, AmqpError> {
-        let mut arguments = FieldTable::default();
-        if let Some(priority) = priority {
-            arguments.insert("x-priority".into(), AMQPValue::LongInt(priority.get().into()));
-        }
+    pub(super) async fn consume(mut self, queue: &str, prefetch: u16) -> Result<Self, AmqpError> {
         let channel = &self.guard.channel;
         let consuming = async {
             channel.basic_qos(prefetch, BasicQosOptions::default()).await?;
-            Ok(channel.basic_consume(queue.into(), "".into(), BasicConsumeOptions::default(), arguments).await?)
+            Ok(channel
+                .basic_consume(queue.into(), "".into(), BasicConsumeOptions::default(), FieldTable::default())
+                .await?)
         };
         self.guard.consumer = Some(with_timeout(consuming).await?);
         Ok(self)

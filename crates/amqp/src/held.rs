@@ -83,7 +83,7 @@ impl HeldMessages {
         let mut channel = link.consumer_channel(body_bytes_max).await?;
         if available > 0 {
             let prefetch = u16::try_from(LIST_MAX).expect("LIST_MAX is a prefetch");
-            channel = channel.consume(REJECTED, prefetch, None).await?;
+            channel = channel.consume(REJECTED, prefetch).await?;
         }
         let unread = available.min(LIST_MAX);
         Ok(Self { channel, available, unread, next_wait_max: END_AFTER, last: None, _turn: None })

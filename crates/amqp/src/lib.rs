@@ -50,7 +50,6 @@ mod transport;
 mod url;
 
 use std::collections::BTreeMap;
-use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -139,16 +138,11 @@ impl AmqpBroker {
         self.monitor.close().await;
     }
 
-    async fn consume(
-        &self,
-        queue: usize,
-        prefetch: u16,
-        priority: Option<NonZeroU16>,
-    ) -> Result<Box<dyn Subscription>, BrokerError> {
+    async fn consume(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
         let channel = self.link.consumer_channel(BODY_BYTES_MAX).await?;
         channel.inbox.own_exchange.get_or_init(|| self.topology.exchange.clone());
         self.ensure_topology().await?;
-        match channel.consume(&self.topology.queue(queue), prefetch, priority).await {
+        match channel.consume(&self.topology.queue(queue), prefetch).await {
             Ok(channel) => Ok(Box::new(AmqpSubscription::new(channel, self.link.address()))),
             Err(error) => {
                 if error.refusal.is_some() {
@@ -188,13 +182,8 @@ impl Broker for AmqpBroker {
         self.link.connected().await.map(drop)
     }
 
-    async fn subscribe(
-        &self,
-        queue: usize,
-        prefetch: u16,
-        priority: Option<NonZeroU16>,
-    ) -> Result<Box<dyn Subscription>, BrokerError> {
-        self.consume(queue, prefetch, priority).await
+    async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
+        self.consume(queue, prefetch).await
     }
 
     async fn reject(&self, rejected: Vec<OutgoingMessage>) -> Result<(), BrokerError> {
@@ -210,7 +199,11 @@ impl Broker for AmqpBroker {
 
     async fn queue_depth(&self, queue: usize) -> Result<Option<QueueDepth>, BrokerError> {
         let name = self.topology.queue(queue);
-        Ok(self.queue_size(&name).await?.map(|size| QueueDepth { name, ready: size.ready as u64 }))
+        Ok(self.queue_size(&name).await?.map(|size| QueueDepth {
+            name,
+            ready: size.ready as u64,
+            is_consumed: size.consumers > 0,
+        }))
     }
 
     async fn rejected_queue(&self) -> Result<Option<RejectedQueue>, BrokerError> {

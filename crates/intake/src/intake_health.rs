@@ -16,6 +16,7 @@ use recadero_core::observe::telemetry::{IntakeStop, Telemetry, TelemetryEvent};
 use recadero_core::store::StoreError;
 
 use crate::queue_positions::QueuePositions;
+use crate::sharing::ActiveQueues;
 
 /// The status of RabbitMQ and the store as the routers of this process see it.
 pub struct IntakeHealth {
@@ -24,6 +25,7 @@ pub struct IntakeHealth {
     store: Mutex<SharedStatus>,
     rejects: Mutex<UnpublishedRejects>,
     pub(super) positions: QueuePositions,
+    pub(super) active_queues: ActiveQueues,
 }
 
 /// Rejected messages that cannot be published.
@@ -48,7 +50,14 @@ impl IntakeHealth {
         let status = |required| Mutex::new(SharedStatus { required, errors: BTreeMap::new(), reported: None });
         // The store needs only one report, because an empty queue never reports anything about it.
         let (rejects, positions) = (Mutex::default(), QueuePositions::default());
-        Self { telemetry, broker: status(queues), store: status(1), rejects, positions }
+        Self {
+            telemetry,
+            broker: status(queues),
+            store: status(1),
+            rejects,
+            positions,
+            active_queues: ActiveQueues::default(),
+        }
     }
 
     /// Records that a queue is subscribed to, or why it is not.

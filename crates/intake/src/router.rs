@@ -10,7 +10,7 @@
 //! Events that arrive shortly after a batch has left wait for each other, because most of a call's cost is fixed. An event after a
 //! quiet spell leaves at once. Small batches also share an acknowledgement; see `session.rs`.
 //!
-//! With several queues, the processes share them by the priorities of their subscriptions; see `priority.rs`.
+//! A router passes its queue on if its process has too many, or cannot write; see `sharing.rs`.
 //!
 //! There are two kinds of errors:
 //!
@@ -25,7 +25,6 @@
 //!   the socket, so this would save almost nothing.
 //! - Requeueing messages. A message that is returned explicitly could end up behind later ones.
 
-use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,10 +48,11 @@ use crate::event_buffer::EventBuffer;
 use crate::fair::Pause;
 use crate::intake_health::IntakeHealth;
 use crate::prefetch::Prefetch;
-use crate::priority;
 use crate::rejecter::{Progress, Rejecter};
 use crate::routings::RoutingCache;
 use crate::session::{Context, Incoming, Session};
+pub use crate::sharing::RouterCensus;
+use crate::sharing::Sharing;
 use crate::unsynced::Stored;
 
 /// How long a router holds messages that the store does not accept.
@@ -93,8 +93,6 @@ pub struct Options {
     pub whole_lanes_max: usize,
     /// Seeds the jitter of the delays. Must differ between routers.
     pub seed: u64,
-    /// The unique name of this process, which decides its share of the queues.
-    pub process: String,
     /// What becomes of an event whose id is known with other content.
     pub id_conflicts: IdConflicts,
     /// Whether the archive gets the events that no endpoint wants.
@@ -113,6 +111,8 @@ pub struct Components {
     pub ready_notifier: Arc<dyn ReadyNotifier>,
     /// Shared with the routers of the process's other queues.
     pub intake_health: Arc<IntakeHealth>,
+    /// Decides this process's share of the queues.
+    pub routers: RouterCensus,
     /// Dates rejected messages.
     pub clock: Clock,
     /// Receives telemetry events.
@@ -141,9 +141,8 @@ pub struct Router {
     crashes: Crashes,
     intake_health: Arc<IntakeHealth>,
     ephemeral_store: Arc<dyn EphemeralStore>,
+    routers: RouterCensus,
     clock: Clock,
-    /// `None` if the router never takes its queue from another one.
-    priority: Option<NonZeroU16>,
 }
 
 /// Why a session ended.
@@ -164,10 +163,9 @@ impl From<BrokerError> for SessionEnd {
 impl Router {
     /// Creates a router. It does nothing until [`Router::run`].
     pub fn new(options: Options, components: Components) -> Self {
-        let Components { broker, store, ephemeral_store, ready_notifier, intake_health, clock, telemetry } = components;
+        let Components { broker, store, ephemeral_store, ready_notifier, intake_health, routers, clock, telemetry } =
+            components;
         let broker_backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(options.seed);
-        let shares_queues = broker.queues() > 1;
-        let priority = shares_queues.then(|| priority::of(&options.process, options.queue));
         Self {
             broker,
             store,
@@ -186,8 +184,8 @@ impl Router {
             crashes: Crashes::default(),
             ephemeral_store,
             intake_health,
+            routers,
             clock,
-            priority,
         }
     }
 
@@ -206,7 +204,7 @@ impl Router {
     async fn route(mut self, stop: CancellationToken) {
         let mut rejecter = Rejecter::new(Arc::clone(&self.broker), self.prefetch().for_unstored(), self.options.seed);
         while !stop.is_cancelled() {
-            match self.run_session_until_prefetch_rises(&mut rejecter, &stop).await {
+            match self.run_session_while_it_fits(&mut rejecter, &stop).await {
                 SessionEnd::Stopped => {}
                 SessionEnd::StoreUnavailable => self.await_store(&stop).await,
                 SessionEnd::Blocked => {
@@ -225,60 +223,36 @@ impl Router {
         }
     }
 
-    /// The prefetch of a consumer cannot change, so the session ends in order when the default rises.
-    async fn run_session_until_prefetch_rises(
-        &mut self,
-        rejecter: &mut Rejecter,
-        stop: &CancellationToken,
-    ) -> SessionEnd {
-        let (store, prefetch) = (Arc::clone(&self.store), self.prefetch());
+    /// The session ends in order when the queue is passed on. It also does when the default prefetch rises, because that of a
+    /// consumer cannot change.
+    async fn run_session_while_it_fits(&mut self, rejecter: &mut Rejecter, stop: &CancellationToken) -> SessionEnd {
+        let store = Arc::clone(&self.store);
+        let sharing = Sharing {
+            queue: self.options.queue,
+            broker: Arc::clone(&self.broker),
+            store: Arc::clone(&store),
+            health: Arc::clone(&self.intake_health),
+            routers: Arc::clone(&self.routers),
+            telemetry: self.telemetry.clone(),
+        };
+        let Some(is_alone) = stop.run_until_cancelled(sharing.until_may_subscribe()).await else {
+            return SessionEnd::Stopped;
+        };
+        let prefetch = self.prefetch();
         let has_risen = prefetch.until_above(prefetch.current(&*store), &*store);
         let stop_session = stop.child_token();
-        let mut session = std::pin::pin!(async {
-            match self.priority {
-                Some(priority) => self.run_session_with_priority(priority, rejecter, &stop_session).await,
-                None => self.run_session(None, rejecter, &stop_session).await,
-            }
-        });
+        let mut session = std::pin::pin!(self.run_session(rejecter, &stop_session));
         tokio::select! {
             biased;
             end = &mut session => return end,
             () = has_risen => stop_session.cancel(),
+            () = sharing.until_must_pass_on(is_alone) => stop_session.cancel(),
         }
         session.await
     }
 
-    /// Runs a session with the priority once the store has accepted a write, and until then one without.
-    async fn run_session_with_priority(
-        &mut self,
-        priority: NonZeroU16,
-        rejecter: &mut Rejecter,
-        stop: &CancellationToken,
-    ) -> SessionEnd {
-        let store = Arc::clone(&self.store);
-        let backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(self.options.seed);
-        let mut written = std::pin::pin!(priority::await_write(&*store, self.options.queue, backoff));
-        if tokio::time::timeout(priority::WRITE_WAIT_MAX, &mut written).await.is_err() {
-            // The priority of a consumer cannot change, so this session ends in order when the write is accepted.
-            let stop_session = stop.child_token();
-            let mut session = std::pin::pin!(self.run_session(None, rejecter, &stop_session));
-            tokio::select! {
-                biased;
-                end = &mut session => return end,
-                () = written => stop_session.cancel(),
-            }
-            session.await;
-        }
-        self.run_session(Some(priority), rejecter, stop).await
-    }
-
-    async fn run_session(
-        &mut self,
-        priority: Option<NonZeroU16>,
-        rejecter: &mut Rejecter,
-        stop: &CancellationToken,
-    ) -> SessionEnd {
-        match self.subscribe(priority, rejecter, stop).await {
+    async fn run_session(&mut self, rejecter: &mut Rejecter, stop: &CancellationToken) -> SessionEnd {
+        match self.subscribe(rejecter, stop).await {
             Ok(mut session) => {
                 let end = self.consume_and_count_crashes(&mut session, stop).await;
                 session.close().await;
@@ -290,13 +264,12 @@ impl Router {
 
     async fn subscribe<'a>(
         &mut self,
-        priority: Option<NonZeroU16>,
         rejecter: &'a mut Rejecter,
         stop: &CancellationToken,
     ) -> Result<Session<'a>, SessionEnd> {
         let queue = self.options.queue;
         let prefetch = self.prefetch().current(&*self.store);
-        let subscribing = self.broker.subscribe(queue, prefetch, priority);
+        let subscribing = self.broker.subscribe(queue, prefetch);
         match stop.run_until_cancelled(subscribing).await {
             None => Err(SessionEnd::Stopped),
             Some(Err(error)) => Err(SessionEnd::Broker(error)),

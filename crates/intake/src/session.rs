@@ -108,6 +108,7 @@ impl<'a> Session<'a> {
                 let messages = messages?;
                 self.unacked.extend(messages.iter().map(|message| message.tag));
                 self.context.intake_health.positions.receive(self.context.queue, messages.len());
+                self.context.intake_health.active_queues.record_message(self.context.queue);
                 Ok(Incoming::Messages(messages))
             }
         }
@@ -282,6 +283,7 @@ impl<'a> Session<'a> {
         self.context.rejecter.clear();
         self.report_held();
         self.context.intake_health.positions.unsubscribe(self.context.queue);
+        self.context.intake_health.active_queues.record_end(self.context.queue);
         self.subscription.close().await;
     }
 }

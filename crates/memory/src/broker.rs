@@ -7,7 +7,6 @@
 //! Rejected: running `recadero dev` without a broker, which would exercise different code from production.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -80,12 +79,7 @@ impl Broker for LocalBroker {
         Ok(())
     }
 
-    async fn subscribe(
-        &self,
-        queue: usize,
-        prefetch: u16,
-        _: Option<NonZeroU16>,
-    ) -> Result<Box<dyn Subscription>, BrokerError> {
+    async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
         if queue != 0 {
             return Err(BrokerError::Refused(format!("queue {queue} does not exist")));
         }
@@ -101,7 +95,9 @@ impl Broker for LocalBroker {
     }
 
     async fn queue_depth(&self, queue: usize) -> Result<Option<QueueDepth>, BrokerError> {
-        Ok(Some(QueueDepth { name: format!("{}.{queue}", self.0.exchange), ready: self.depth().0 as u64 }))
+        let state = self.0.state.lock();
+        let name = format!("{}.{queue}", self.0.exchange);
+        Ok(Some(QueueDepth { name, ready: state.ready.len() as u64, is_consumed: !state.subscriptions.is_empty() }))
     }
 }
 
@@ -301,12 +297,12 @@ mod tests {
     async fn unacknowledged_messages_are_redelivered_in_order() {
         let broker = LocalBroker::new("events");
         publish(&broker, 5).await;
-        let mut first = broker.subscribe(0, 4, None).await.unwrap();
+        let mut first = broker.subscribe(0, 4).await.unwrap();
         let taken = first.next(10).await.unwrap();
         assert_eq!(bodies(&taken), ["0", "1", "2", "3"], "limited by the prefetch");
         first.ack(taken[0].tag).await.unwrap();
         assert_eq!(bodies(&first.next(10).await.unwrap()), ["4"]);
-        let mut second = broker.subscribe(0, 4, None).await.unwrap();
+        let mut second = broker.subscribe(0, 4).await.unwrap();
         assert!(
             tokio::time::timeout(std::time::Duration::from_millis(20), second.next(1)).await.is_err(),
             "not active"

@@ -367,6 +367,7 @@ impl Sink for LogSink {
             // An event that was received has a line about what became of it.
             TelemetryEvent::Received { .. }
             | TelemetryEvent::Appended { .. }
+            | TelemetryEvent::QueueLeftToOthers { .. }
             | TelemetryEvent::SchemaUnchecked { .. }
             | TelemetryEvent::Inflight { .. }
             | TelemetryEvent::Queue { .. }

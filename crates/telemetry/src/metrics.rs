@@ -460,7 +460,9 @@ impl Sink for Metrics {
                 self.stored_data.record(event);
             }
             TelemetryEvent::EgressOutages { faults } => self.egress.set(faults),
-            TelemetryEvent::PartitionsPolled { .. } | TelemetryEvent::Appended { .. } => {}
+            TelemetryEvent::PartitionsPolled { .. }
+            | TelemetryEvent::QueueLeftToOthers { .. }
+            | TelemetryEvent::Appended { .. } => {}
             TelemetryEvent::ArchiveBacklog { .. }
             | TelemetryEvent::Archived { .. }
             | TelemetryEvent::ArchiveLost { .. }

@@ -4,11 +4,12 @@
 //!
 //! | role | condition |
 //! |---|---|
-//! | router | the store accepts its events |
+//! | router | the store accepts its events, and it leaves no queue to others |
 //! | deliverer | it looks for due lanes |
 //! | api | the store has its data |
 //! | notifier | it looks for notices |
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,8 +35,9 @@ pub struct WorkingRoles {
 }
 
 /// Times are on the monotonic clock.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 struct Signs {
+    queues_left_to_others: BTreeSet<usize>,
     is_intake_stopped: bool,
     is_data_lost: bool,
     polled_at: Option<Duration>,
@@ -50,11 +52,11 @@ impl WorkingRoles {
 
     /// The roles that work now.
     pub fn current(&self) -> Roles {
-        let signs = *self.signs.lock();
+        let signs = self.signs.lock().clone();
         let now = self.clock.monotonic();
         let is_within = |at: Option<Duration>, pause_max| at.is_some_and(|at| now < at + pause_max);
         let shows_work = |role| match role {
-            Role::Router => !signs.is_intake_stopped,
+            Role::Router => !signs.is_intake_stopped && signs.queues_left_to_others.is_empty(),
             Role::Deliverer => !signs.is_data_lost && is_within(signs.polled_at, POLL_PAUSE_MAX),
             Role::Api => !signs.is_data_lost,
             Role::Notifier => is_within(signs.notices_polled_at, NOTICE_PAUSE_MAX),
@@ -67,6 +69,12 @@ impl Sink for WorkingRoles {
     fn record(&self, event: &TelemetryEvent<'_>) {
         match event {
             TelemetryEvent::Intake { is_running, .. } => self.signs.lock().is_intake_stopped = !is_running,
+            TelemetryEvent::QueueLeftToOthers { queue, is_left: true } => {
+                self.signs.lock().queues_left_to_others.insert(*queue);
+            }
+            TelemetryEvent::QueueLeftToOthers { queue, is_left: false } => {
+                self.signs.lock().queues_left_to_others.remove(queue);
+            }
             TelemetryEvent::DataLost { loss } => self.signs.lock().is_data_lost = loss.is_some(),
             TelemetryEvent::StoreOperation { operation: StoreOperation::Due, .. } => {
                 self.signs.lock().polled_at = Some(self.clock.monotonic());

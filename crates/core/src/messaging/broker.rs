@@ -1,8 +1,6 @@
 //! The source of events: ordered queues whose messages are acknowledged. The intake uses RabbitMQ only through these
 //! traits, so the same router runs on RabbitMQ, in the memory of one process, and on a simulated broker.
 
-use std::num::NonZeroU16;
-
 use async_trait::async_trait;
 
 use super::publisher::{BrokerError, OutgoingMessage};
@@ -23,16 +21,9 @@ pub trait Broker: Send + Sync {
     /// Connects unless there is a connection, and declares or checks the queues, as a subscription would.
     async fn prepare(&self) -> Result<(), BrokerError>;
 
-    /// Subscribes to a queue. The subscription holds at most `prefetch` unacknowledged messages.
-    ///
-    /// A broker that knows priorities hands the queue to the subscription with the highest one, once the active subscription
-    /// has no unacknowledged message. `None` is the lowest.
-    async fn subscribe(
-        &self,
-        queue: usize,
-        prefetch: u16,
-        priority: Option<NonZeroU16>,
-    ) -> Result<Box<dyn Subscription>, BrokerError>;
+    /// Subscribes to a queue. The subscription holds at most `prefetch` unacknowledged messages. Only the oldest
+    /// subscription of a queue gets any.
+    async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError>;
 
     /// Publishes messages to [`REJECTED`](crate::messaging::rejects::REJECTED) and waits until all are confirmed. After an error, any of them may have been
     /// published.
@@ -79,6 +70,8 @@ pub struct QueueDepth {
     pub name: String,
     /// The messages that are not delivered to a consumer.
     pub ready: u64,
+    /// Whether it has a subscription. RabbitMQ does not count those that stand by.
+    pub is_consumed: bool,
 }
 
 /// One uninterrupted subscription to one queue. When it fails or is dropped, its unacknowledged messages return to

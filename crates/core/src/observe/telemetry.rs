@@ -275,6 +275,8 @@ pub enum TelemetryEvent<'a> {
         /// Why it is not connected.
         detail: Option<&'a str>,
     },
+    /// A router begins or ceases to leave its queue to others, because it cannot write.
+    QueueLeftToOthers { queue: usize, is_left: bool },
     /// The store accepts the events of a router, or has stopped doing so. This differs from [`TelemetryEvent::Store`],
     /// because a full store still responds to all other operations.
     Intake {

@@ -92,6 +92,11 @@ impl Census {
         }
     }
 
+    /// The processes that have a role.
+    pub fn of(self, role: Role) -> Performers {
+        self.0[role as usize]
+    }
+
     /// Each role with its processes.
     pub fn roles(self) -> impl Iterator<Item = (Role, Performers)> {
         Role::ALL.into_iter().zip(self.0)

@@ -4,7 +4,7 @@ mod acks;
 mod alarms;
 mod fakes;
 mod fixture;
-mod priorities;
+mod sharing;
 mod syncs;
 mod turns;
 
@@ -323,7 +323,7 @@ async fn a_router_stops_reporting_a_full_store_once_another_one_has_taken_over()
                 fixture.recorder.count("Intake { is_running: false") == 1 && fixture.broker.depth() == (1, 0)
             })
             .await;
-        let mut other = fixture.broker.subscribe(0, 8, None).await.unwrap();
+        let mut other = fixture.broker.subscribe(0, 8).await.unwrap();
         let taken = other.next(8).await.unwrap();
         other.ack(taken[0].tag).await.unwrap();
         *fixture.faults.memory_usage.lock() = MemoryUsage::default();

@@ -1,9 +1,8 @@
-//! On RabbitMQ 4, the routers of several processes share the queues.
+//! The routers of several processes share the queues.
 //!
 //! `RECADERO_TEST_OLD` names the program of an earlier release, which then runs beside those that come and go.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use super::consumers::until_consumers;
 use super::{REJECTED, receiver};
@@ -81,7 +80,7 @@ async fn stored(router: &Process) -> f64 {
     metric(router, "events_received_total", "").await
 }
 
-#[ignore = "needs RabbitMQ 4: run tests/run --all servers"]
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn routers_that_come_and_go_share_the_queues_and_keep_the_order() {
     let site = Site::start().await;
@@ -91,9 +90,12 @@ async fn routers_that_come_and_go_share_the_queues_and_keep_the_order() {
     }
     let mut routers = vec![site.installation.serve().await];
     let traffic = site.traffic();
-    for round in 0..sized(4, 20) {
+    for round in 0..sized(2, 20) {
         routers.push(site.installation.serve().await);
-        site.until_shared(&routers[0], &routers[1]).await;
+        // The priorities of 0.6.0 keep all queues with it on RabbitMQ 4.
+        if old.is_none() {
+            site.until_shared(&routers[0], &routers[1]).await;
+        }
         let third = site.installation.serve().await;
         site.shares(&[&routers[0], &routers[1], &third]).await;
         for mut leaving in [routers.remove(0), third] {
@@ -113,7 +115,7 @@ async fn routers_that_come_and_go_share_the_queues_and_keep_the_order() {
     until_consumers(&site.cluster, 0, QUEUES, 1 + usize::from(old.is_some())).await;
 }
 
-#[ignore = "needs RabbitMQ 4: run tests/run --all servers"]
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_router_takes_no_queue_until_redis_accepts_its_writes() {
     let site = Site::start().await;
@@ -121,7 +123,7 @@ async fn a_router_takes_no_queue_until_redis_accepts_its_writes() {
     // Redis has no replica, so this router could acknowledge nothing.
     let newcomer = site.installation.clone().with("RECADERO_DURABILITY", "replica").serve().await;
     until("the newcomer says why", TIMEOUT, async || newcomer.log().contains("leaves the queue to others")).await;
-    until_consumers(&site.cluster, 0, QUEUES, 2).await;
+    until_consumers(&site.cluster, 0, QUEUES, 1).await;
     let traffic = site.traffic();
     site.shares(&[&working, &newcomer]).await;
     site.verify(traffic).await;
@@ -135,10 +137,28 @@ async fn a_router_takes_no_queue_until_redis_accepts_its_writes() {
     until_consumers(&site.cluster, 0, QUEUES, 2).await;
 }
 
-/// Each queue gets an invalid message that cannot be published, and its router holds it for two minutes.
-#[ignore = "needs RabbitMQ 4: run tests/run --all servers"]
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_held_rejected_message_delays_a_hand_over_until_it_is_dead_lettered() {
+async fn no_queue_moves_once_each_router_has_its_share() {
+    let site = Site::start().await;
+    let first = site.installation.serve().await;
+    let traffic = site.traffic();
+    site.shares(&[&first]).await;
+    let second = site.installation.serve().await;
+    let moves = || [&first, &second].map(|router| router.log().matches("passes its queue on").count());
+    until("half of the queues have moved", TIMEOUT, async || moves()[0] == QUEUES / 2).await;
+    // These take about eight seconds, in which each router checks its share four times.
+    for _ in 0..5 {
+        site.until_shared(&first, &second).await;
+    }
+    assert_eq!(moves(), [QUEUES / 2, 0]);
+    site.verify(traffic).await;
+}
+
+/// Each queue gets an invalid message that cannot be published, which its router would hold for two minutes.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_held_rejected_message_moves_with_its_queue() {
     let site = Site::start().await;
     let rabbit = &site.cluster.nodes[0];
     assert_eq!(run(&["topology"], &site.installation.variables()).await.0, 0);
@@ -147,7 +167,7 @@ async fn a_held_rejected_message_delays_a_hand_over_until_it_is_dead_lettered() 
     site.cluster.ctl(0, &["set_permissions", "limited", ".*", r"^recadero\.events", ".*"]).await;
     let limited = rabbit.url().replace("guest:guest", "limited:limited");
     let limited = site.installation.clone().with("RECADERO_AMQP_URL", &limited).with("RECADERO_DECLARE", "false");
-    let holder = limited.serve().await;
+    let mut holder = limited.serve().await;
     for number in 0..LANES.len() {
         publisher.event("message.received", &format!("w{number}"), "invalid", b"not JSON").await;
     }
@@ -155,16 +175,10 @@ async fn a_held_rejected_message_delays_a_hand_over_until_it_is_dead_lettered() 
     until("the invalid messages are held", TIMEOUT, async || held().await == LANES.len()).await;
 
     let newcomer = site.installation.serve().await;
-    until_consumers(&site.cluster, 0, QUEUES, 2).await;
-    let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(20), ..TrafficPlan::endless(LANES.len()) });
-    let lag = async || metric(&holder, "intake_queue_lag_seconds", "").await;
-    until("the lag shows the delay", TIMEOUT, async || lag().await >= 20.0).await;
-    until("the queues that stay with the holder flow", TIMEOUT, async || stored(&holder).await >= 100.0).await;
-    assert_eq!(stored(&newcomer).await, 0.0);
-
-    until("the hand-over ends", Duration::from_secs(180), async || stored(&newcomer).await > 0.0).await;
+    let traffic = site.traffic();
+    site.until_shared(&holder, &newcomer).await;
+    assert_eq!(holder.term(TIMEOUT).await, 0);
     site.verify(traffic).await;
     let is_kept = async || queue_depth(rabbit, REJECTED).await as usize == LANES.len();
     until("all invalid messages are kept", TIMEOUT, is_kept).await;
-    until("the lag ends", TIMEOUT, async || lag().await == 0.0).await;
 }

@@ -137,7 +137,6 @@ impl RunningRouter {
             plans: Policy::default().plans,
             store_wait_max: STORE_WAIT_MAX,
             seed: queue as u64,
-            process: "a process".to_owned(),
             id_conflicts: IdConflicts::Reject,
             keeps_unrouted: false,
         };
@@ -147,6 +146,7 @@ impl RunningRouter {
             ephemeral_store: Arc::new(store.memory.clone()),
             ready_notifier: Arc::new(NoDeliverers),
             intake_health: Arc::new(IntakeHealth::new(queue + 1, Telemetry::default())),
+            routers: Arc::new(Default::default),
             clock: Clock::system(),
             telemetry: Telemetry::default(),
         };

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
-use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -13,9 +12,10 @@ use parking_lot::Mutex;
 use recadero_core::events::message::{Message, Tag};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::ids::{LaneId, Partition};
-use recadero_core::messaging::broker::{Broker, Subscription};
+use recadero_core::messaging::broker::{Broker, QueueDepth, Subscription};
 use recadero_core::messaging::publisher::{BrokerError, OutgoingMessage};
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
+use recadero_core::process::roles::Performers;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::append::{
     Append, AppendOptions, AppendStore, Appended, Appender, DiskSync, MemoryUsage, PermitReservation, PreLease,
@@ -77,8 +77,8 @@ pub(super) struct Faults {
     /// Whether the broker refuses publishes.
     pub(super) alarm: Mutex<bool>,
     pub(super) closed: tokio::sync::Notify,
-    /// The priority of each subscription.
-    pub(super) priorities: Mutex<Vec<Option<NonZeroU16>>>,
+    /// What the census says.
+    pub(super) routers: Mutex<Performers>,
     counts: Mutex<BTreeMap<Op, usize>>,
 }
 
@@ -135,20 +135,18 @@ impl Broker for FlakyBroker {
         Ok(())
     }
 
-    async fn subscribe(
-        &self,
-        queue: usize,
-        prefetch: u16,
-        priority: Option<NonZeroU16>,
-    ) -> std::result::Result<Box<dyn Subscription>, BrokerError> {
-        self.1.priorities.lock().push(priority);
+    async fn subscribe(&self, queue: usize, prefetch: u16) -> std::result::Result<Box<dyn Subscription>, BrokerError> {
         let failure = self.1.next_failure(Op::Subscribe).await;
-        let inner = self.0.subscribe(queue, prefetch, priority).await?;
+        let inner = self.0.subscribe(queue, prefetch).await?;
         if failure.is_some() {
             Err(broker_error())
         } else {
             Ok(Box::new(FlakySubscription(inner, Arc::clone(&self.1))))
         }
+    }
+
+    async fn queue_depth(&self, queue: usize) -> std::result::Result<Option<QueueDepth>, BrokerError> {
+        self.0.queue_depth(queue).await
     }
 
     async fn reject(&self, rejected: Vec<OutgoingMessage>) -> std::result::Result<(), BrokerError> {

@@ -110,17 +110,18 @@ impl RouterFixture {
             store_wait_max: STORE_WAIT_MAX,
             whole_lanes_max: WHOLE_LANES_MAX,
             seed: 1,
-            process: "a process".to_owned(),
             id_conflicts: IdConflicts::Reject,
             keeps_unrouted: false,
         };
         let telemetry = Telemetry::new([self.recorder.clone() as Arc<dyn Sink>]);
+        let routers = *self.faults.routers.lock();
         let components = Components {
             broker,
             store,
             ephemeral_store: Arc::new(self.memory.clone()),
             ready_notifier: self.recorder.clone(),
             intake_health: Arc::new(IntakeHealth::new(1, telemetry.clone())),
+            routers: Arc::new(move || routers),
             clock: Clock::system(),
             telemetry,
         };
