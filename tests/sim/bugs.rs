@@ -452,8 +452,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::SlowsAtLowestPace,
         file: "crates/core/src/settings/pace.rs",
-        correct: "ramp.pace > 1",
-        wrong: "ramp.pace = ramp.pace.max(2);
+        correct: "ramp.per_minute > Ramp::FIRST_PER_MINUTE",
+        wrong: "ramp.per_minute = ramp.per_minute.max(120);
                 true",
     },
     Patch {
@@ -469,16 +469,34 @@ const PATCHES: &[Patch] = &[
         wrong: "false",
     },
     Patch {
+        bug: Bug::ChargesProvoked429,
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "is_provoked(endpoint, lane, commit, operation)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::ProvokedForEver,
+        file: "crates/core/src/settings/found_pace.rs",
+        correct: "(self.provoked_ms..self.provoked_ms + provoked_for_ms).contains(&now_ms)",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::SpreadsEveryRetry,
+        file: "crates/core/src/store/lease/commit.rs",
+        correct: "self.pause_after_429().is_some()",
+        wrong: "true",
+    },
+    Patch {
         bug: Bug::AnyFailureHalvesPace,
-        file: "crates/memory/src/store/state/health.rs",
+        file: "crates/memory/src/store/lease/error_quota.rs",
         correct: "pace.record_failure(now_ms)",
         wrong: "let _ = recadero_core::settings::found_pace::Throttling { at_ms: now_ms, ..Default::default() }
-            .record_429(pace, 0, now_ms);",
+            .record_429(pace, true, 0, now_ms);",
     },
     Patch {
         bug: Bug::AbruptStart,
         file: "crates/core/src/settings/pace.rs",
-        correct: "self.ramp.map(|ramp| ramp.pace)",
+        correct: "self.ramp.map(Ramp::per_second)",
         wrong: "None",
     },
     Patch {

@@ -77,6 +77,8 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
         Bug::PacesAtFirst429 | Bug::FindsNoPace | Bug::AnyFailureHalvesPace => {
             return Some(crate::regressions::throttled_then_failing());
         }
+        Bug::ChargesProvoked429 | Bug::ProvokedForEver => return Some(crate::regressions::working_then_refusing()),
+        Bug::SpreadsEveryRetry => return Some(crate::regressions::one_failed_event()),
         Bug::DropsOneByOne | Bug::SlackTooLarge => return Some(crate::regressions::full_backlog()),
         Bug::PayloadOutlastsLog | Bug::PayloadExpiresEarly => return Some(crate::regressions::expiring_log()),
         Bug::EvictsInTotalOutage => return Some(crate::regressions::full_store_in_a_total_outage()),
@@ -179,6 +181,9 @@ bugs! {
     slows_at_lowest_pace SlowsAtLowestPace 0,
     paces_at_first_429 PacesAtFirst429 0,
     finds_no_pace FindsNoPace 0,
+    charges_provoked_429 ChargesProvoked429 0,
+    provoked_for_ever ProvokedForEver 0,
+    spreads_every_retry SpreadsEveryRetry 0,
     any_failure_halves_pace AnyFailureHalvesPace 0,
     recovery_uses_attempt RecoveryUsesAttempt 36,
     recovers_manual RecoversManual 4,

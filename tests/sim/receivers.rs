@@ -268,10 +268,11 @@ impl Sender for Client {
 }
 
 impl Client {
-    /// Whether the process lacks a resource to send this event. For the events concerned, that is every other second.
+    /// Whether the process lacks a resource to send this event. For the events concerned, that is every other second,
+    /// with exceptions. A pace of one request in two seconds would otherwise meet it each time.
     fn postpones(&self, event: &str) -> bool {
         let second = usize::try_from(self.receivers.trace.now_ms() / 1000).unwrap();
-        second % 2 == 1 && (byte_sum(event) + 1).is_multiple_of(POSTPONES_EVERY)
+        second % 2 == 1 && second % 61 != 0 && (byte_sum(event) + 1).is_multiple_of(POSTPONES_EVERY)
     }
 }
 

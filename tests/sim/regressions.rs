@@ -179,10 +179,10 @@ pub fn throttled_then_failing() -> Scenario {
     let actions = vec![
         (0, behave(Behaviour::Status(429))),
         (1_000, publish()),
-        (60_000, behave(Behaviour::Healthy)),
-        (120_000, behave(Behaviour::Status(500))),
-        (121_000, publish()),
-        (140_000, behave(Behaviour::Healthy)),
+        (62_000, behave(Behaviour::Healthy)),
+        (200_000, behave(Behaviour::Status(500))),
+        (201_000, publish()),
+        (220_000, behave(Behaviour::Healthy)),
     ];
     Scenario { actions, ..empty_scenario() }
 }
@@ -190,6 +190,37 @@ pub fn throttled_then_failing() -> Scenario {
 #[test]
 fn only_repeated_429s_set_and_lower_the_pace_of_a_receiver() {
     assert_no_violation(&throttled_then_failing());
+}
+
+/// A receiver accepts some events, and then answers only 429 for five minutes.
+pub fn working_then_refusing() -> Scenario {
+    let behave = |behaviour| Action::SetBehaviour { endpoint: 0, behaviour };
+    let publish = || Action::Publish { workspace: 0, contacts: vec![Some(1); 9] };
+    let actions = vec![
+        (1_000, publish()),
+        (10_000, behave(Behaviour::Status(429))),
+        (11_000, publish()),
+        (311_000, behave(Behaviour::Healthy)),
+    ];
+    Scenario { actions, ..empty_scenario() }
+}
+
+#[test]
+fn the_429s_of_a_working_receiver_use_no_attempts_for_a_minute() {
+    assert_no_violation(&working_then_refusing());
+}
+
+/// An event fails three times with a 500.
+pub fn one_failed_event() -> Scenario {
+    let behave = |behaviour| Action::SetBehaviour { endpoint: 0, behaviour };
+    let publish = Action::Publish { workspace: 0, contacts: vec![Some(1)] };
+    let actions = vec![(0, behave(Behaviour::Status(500))), (1_000, publish), (150_000, behave(Behaviour::Healthy))];
+    Scenario { actions, ..empty_scenario() }
+}
+
+#[test]
+fn only_retries_after_a_429_are_spread() {
+    assert_no_violation(&one_failed_event());
 }
 
 /// A disabled endpoint gets single events at a limit that is high enough to have a slack.

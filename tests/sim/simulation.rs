@@ -39,6 +39,8 @@ const NOTICES_SETTLE: Duration = Duration::from_secs(66);
 /// The maximum time from the end of the faults to the end of the simulation. By then, the last leases have ended and
 /// the longest retry delay has passed.
 const SETTLE_MAX: Duration = Duration::from_secs(220);
+/// The same after 429s. A retry may take twice as long, and a found pace needs seven steps of two minutes to rise.
+const SETTLE_MAX_AFTER_429: Duration = Duration::from_secs(1_500);
 
 /// The longest wait that a receiver can ask for. It is over before a simulation ends.
 pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(100);
@@ -351,6 +353,8 @@ impl Simulation {
         }
         self.restore_endpoints(scenario).await;
         let start = self.trace.elapsed();
+        let had_429 = self.trace.last_ms(|event| matches!(event, TraceEvent::FoundPace { .. })).is_some();
+        let settle_max = if had_429 { SETTLE_MAX_AFTER_429 } else { SETTLE_MAX };
         let mut events_settled = false;
         loop {
             sleep(Duration::from_secs(3)).await;
@@ -361,7 +365,7 @@ impl Simulation {
                 let since = start.max(Duration::from_millis(last_ms));
                 self.trace.elapsed() - since >= NOTICES_SETTLE
             });
-            if (events_settled && were_settled && notices_settled) || self.trace.elapsed() - start >= SETTLE_MAX {
+            if (events_settled && were_settled && notices_settled) || self.trace.elapsed() - start >= settle_max {
                 return;
             }
         }

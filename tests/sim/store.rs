@@ -214,6 +214,7 @@ impl SimStore {
                     dropped,
                     recovered,
                     excused: result.excused,
+                    provoked: result.provoked,
                 }
             }
         });
@@ -496,7 +497,7 @@ impl SimStore {
 
     async fn found_pace(&self, lane: &LaneId) -> Option<u32> {
         let endpoint = self.memory.endpoint(&lane.workspace, &lane.endpoint).await.unwrap()?;
-        endpoint.health.pace.found().map(|found| found.pace)
+        endpoint.health.pace.found().map(|found| found.per_minute)
     }
 
     async fn trace_found_pace(&self, commit: &Commit, before: Option<u32>) {

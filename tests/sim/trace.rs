@@ -388,6 +388,8 @@ pub enum TraceEvent {
         dropped: bool,
         recovered: bool,
         excused: bool,
+        /// Whether it was a 429 that our pace has provoked.
+        provoked: bool,
     },
     /// The store recorded that an event was skipped.
     EventSkipped {

@@ -263,6 +263,12 @@ pub enum Bug {
     PacesAtFirst429,
     /// Repeated 429s begin no found pace.
     FindsNoPace,
+    /// A 429 that our pace has provoked uses an attempt.
+    ChargesProvoked429,
+    /// The 429s of a provoked refusal never use attempts.
+    ProvokedForEver,
+    /// Retries after other failures than a 429 are spread too.
+    SpreadsEveryRetry,
     /// Any failure halves a found pace.
     AnyFailureHalvesPace,
     /// The 429 of a chat service counts in the error quota.

@@ -360,4 +360,5 @@ const LOST: CommitResult = CommitResult {
     dropped: false,
     recovered: false,
     excused: false,
+    provoked: false,
 };

@@ -287,5 +287,5 @@ fn commit_of(lease: &Lease, handled: &HandledEvent, takes_next: bool, policy: &P
         row.applied = Applied::of(Some(AppliedLimits { timeout_ms, attempts: policy.retry_delays.len() + 1 }), None);
     }
     let followers = handled.batch.as_ref().map(|batch| batch.followers.clone()).unwrap_or_default();
-    Commit { wants_next: takes_next, retry_after, followers, ..Commit::of(lease, row, handled.next) }
+    Commit { wants_next: takes_next, retry_after, followers, ..Commit::of(lease, row, handled.next) }.with_spread()
 }

@@ -43,6 +43,7 @@ pub(super) mod texts;
 use bytes::Bytes;
 use recadero_core::process::clock::millis;
 use recadero_core::reporting::drop_warnings::expiry_warning_after_ms;
+use recadero_core::settings::found_pace::provoked_for;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
@@ -147,6 +148,8 @@ record! {
     pub(super) struct PolicyRecord as "policy" {
         lease_ms: u64,
         lease_renewal_ms: u64,
+        /// For how long the 429s of a provoked refusal are not charged.
+        provoked_for_ms: u64,
         quota_window_ms: u64,
         quota_limit: u32,
         /// 1 if each endpoint has its own quota, 0 if those of a workspace share one.
@@ -223,8 +226,8 @@ record! {
         burst: u32,
         /// Until when tokens have been taken.
         taken_until_us: u64,
-        /// These four are the `Ramp`, if the pace is not 0. Its reason is `Throttled` if it has a steady time without
-        /// failures, which a gentle start never has.
+        /// These four and the last two are the `Ramp`, if the pace per second is not 0. Its reason is `Throttled` if it has a
+        /// steady time without failures, which a gentle start never has.
         start_pace: u32,
         start_delivered: u32,
         start_failures: u32,
@@ -239,6 +242,9 @@ record! {
         last_failure_ms: u64,
         awaits_delivery: u8,
         charged: String,
+        /// The exact pace, if `start_pace` is this one rounded up. Format 8 has only that.
+        start_per_minute: u32,
+        refused_per_minute: u32,
     }
 }
 
@@ -302,6 +308,8 @@ record! {
         at_ms: u64,
         pause_ms: u64,
         halvings: u32,
+        provoked_ms: u64,
+        has_dropped: u8,
     }
 }
 
@@ -440,7 +448,7 @@ record! {
         step: u8,
         /// 1 if the failure disabled the endpoint, `DISABLED_EXHAUSTED` if that is because the event is held.
         is_disabled: u8,
-        /// 1 if the event was dropped, `KEPT_EXCUSED` if its failure was excused.
+        /// 1 if the event was dropped, `KEPT_EXCUSED` if its failure was excused, `KEPT_PROVOKED` after a provoked 429.
         is_dropped: u8,
         /// 1 if the delivery enabled the endpoint.
         is_recovered: u8,
@@ -546,6 +554,7 @@ pub(super) fn policy_argument(policy: &Policy, archives: bool, has_reports: bool
     PolicyRecord {
         lease_ms: millis(policy.timeout + LEASE_MARGIN),
         lease_renewal_ms: millis(LEASE_RENEWAL),
+        provoked_for_ms: millis(provoked_for(policy)),
         quota_window_ms: millis(policy.quota.window),
         quota_limit: policy.quota.limit,
         quota_by_endpoint: u8::from(policy.quota.scope == QuotaScope::Endpoint),

@@ -238,10 +238,11 @@ async fn a_receiver_that_answers_429_is_shown_as_paced_with_a_forecast(kind: Sto
     assert!(page.contains("we limit requests to 2 per second") && page.contains("queued events take 50"), "{page}");
 
     service.pass(Duration::from_secs(1));
-    service.answer_with(&path, 429, AfterFailure::Drop).await;
+    service.answer_with(&path, 429, RETRY).await;
+    service.pass(Duration::from_secs(1));
     let health = deliver(&service, &path, 12, 10).await;
     assert_eq!((&health["state"], &health["overloaded"]), (&json!("paced"), &json!(false)), "{health}");
-    assert_eq!(health["forecast"], json!({"delay_seconds": 86, "catch_up_seconds": 86}));
+    assert_eq!(health["forecast"], json!({"delay_seconds": 87, "catch_up_seconds": 87}));
     assert!(health["detail"].as_str().unwrap().contains("429, so requests are limited to 1 per second"), "{health}");
     assert_eq!(paced_endpoints(&service).await, 1);
     let page = browser.get(&console_path).await.text;

@@ -143,7 +143,7 @@ const EXPECTED_RESULTS: &[&str] = &[
     "probe: Some(Probe { lane: Some(",
     "excused: true",
     "witness: Some(",
-    "ramp: Some(Ramp { pace: 2",
+    "ramp: Some(Ramp { per_minute: 120",
     "kind: Dropped",
     "eviction_candidates: [EvictionCandidate",
     "Evicted { freed_bytes: 1",
@@ -188,7 +188,8 @@ const ADDRESS_RESULTS: &[&str] =
     &["addresses Ok(Stored)", "addresses Ok(Outdated)", "addresses Ok(NoWorkspace)", "kind: Confirmation"];
 
 /// The same for a run with many 429s.
-const THROTTLED_RESULTS: &[&str] = &["pace: 1, delivered: 0", "pace: 4, delivered"];
+const THROTTLED_RESULTS: &[&str] =
+    &["per_minute: 60, delivered: 0", "per_minute: 240, delivered", "refused_per_minute: 60", "provoked: true"];
 
 /// The same for a run in which events stay late.
 const DELAY_RESULTS: &[&str] = &["id: \"delayed-", "cause: Some(Swallowed)"];

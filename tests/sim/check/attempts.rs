@@ -1,5 +1,7 @@
 //! The part of the model for attempts: claims, requests and outcomes.
 
+use std::ops::Range;
+
 use super::model::Model;
 use super::state::{Delivery, DeliveryKey, DeliveryState, EndedAttempt, Lease};
 use super::{Invariant, RETRY_DELAYS_MS};
@@ -11,6 +13,9 @@ const START_WITHIN_MS: u64 = 9_000;
 
 /// How late a retry may be if there were no faults. It may have to wait for a permit.
 const RETRY_LATENESS_MS: u64 = 3_000;
+
+/// The shortest and the longest wait after a provoked 429.
+const PROVOKED_WAITS_MS: Range<u64> = 1_000..15_000;
 
 /// The status that disables an endpoint at once.
 const STATUS_GONE: u16 = 410;
@@ -27,6 +32,7 @@ pub struct Recorded {
     pub dropped: bool,
     pub recovered: bool,
     pub excused: bool,
+    pub provoked: bool,
 }
 
 /// How much longer than the default the timeout is. The limits on the arrival and the timestamp of a request grow by it.
@@ -127,7 +133,7 @@ impl Model {
         let (delay_ms, key, endpoint_id) = (now_ms - lease.granted_ms, lease.delivery.clone(), lease.endpoint.clone());
         let endpoint = self.endpoint(&endpoint_id);
         let delivery = endpoint.deliveries.get_mut(&key).expect("the claim added it");
-        let (due_ms, due_since) = (delivery.due_ms, delivery.due_since);
+        let (due_ms, spread_ms, due_since) = (delivery.due_ms, delivery.spread_ms, delivery.due_since);
         delivery.first_request.get_or_insert(at);
         if is_repeated {
             self.violation(Invariant::Repeats, format!("{event} is sent to {url} twice under one lease"));
@@ -144,7 +150,7 @@ impl Model {
         let health = &self.endpoints[&endpoint_id].health;
         let is_scheduled = due_ms > 0 && entitled_since < due_since && !health.was_paced();
         // The endpoint may have to recover first.
-        let latest_ms = due_ms.max(health.delayed_until_ms()) + RETRY_LATENESS_MS;
+        let latest_ms = (due_ms + spread_ms).max(health.delayed_until_ms()) + RETRY_LATENESS_MS;
         if self.on_schedule && is_scheduled && now_ms > latest_ms {
             self.violation(Invariant::Retries, format!("{event} is sent to {url} {} ms late", now_ms - due_ms));
         }
@@ -227,7 +233,7 @@ impl Model {
     }
 
     pub fn apply_outcome(&mut self, number: u64, recorded: Recorded) {
-        let Recorded { delivered, disabled, exhausted, dropped, recovered, excused } = recorded;
+        let Recorded { delivered, disabled, exhausted, dropped, recovered, excused, provoked } = recorded;
         let (at, now_ms) = (self.at, self.now_ms);
         let Some(lease) = usize::try_from(number).ok().and_then(|number| self.leases.get_mut(number)) else {
             self.violation(Invariant::AttemptLog, "an outcome is recorded without a lease".to_owned());
@@ -248,7 +254,7 @@ impl Model {
             self.violation(Invariant::AttemptLog, text);
         }
         if let Some(events) = lease.ended.as_ref().and_then(EndedAttempt::split_events) {
-            if disabled || exhausted || dropped || recovered || excused {
+            if disabled || exhausted || dropped || recovered || excused || provoked {
                 self.violation(Invariant::Splits, format!("{attempt} is split, but changes its event or endpoint"));
             }
             return self.apply_split(&lease, events);
@@ -265,11 +271,13 @@ impl Model {
         let is_gone = has_failed && (status == Some(STATUS_GONE) || lease.is_chat && status == Some(404));
         let is_busy = has_failed && lease.is_chat && status == Some(429);
         self.check_excuse(&lease, has_failed && !is_gone, excused);
-        if excused || is_busy {
+        self.check_provoked(&lease, has_failed && status == Some(429) && !is_busy && !excused, provoked);
+        if excused || is_busy || provoked {
             if disabled || dropped {
                 self.violation(Invariant::FailingEndpoints, format!("{attempt} is excused, but has consequences"));
             }
-            return self.apply_uncharged(&lease, ended_ms, excused);
+            let wait_ms = if provoked { PROVOKED_WAITS_MS } else { RETRY_DELAYS_MS[0]..RETRY_DELAYS_MS[0] };
+            return self.apply_uncharged(&lease, ended_ms, wait_ms, excused);
         }
         let (may_disable, may_stay_enabled) = match has_failed && !is_gone && self.counts_in_quota(&lease) {
             true => self.quota.add_failure(&self.endpoints, &lease.endpoint, ended_ms, now_ms),
@@ -305,7 +313,9 @@ impl Model {
             delivery.finished = Some(at);
         } else if has_failed && !disabled {
             delivery.next_attempt += 1;
-            delivery.due_ms = ended_ms + RETRY_DELAYS_MS.get(lease.attempt as usize - 1).unwrap_or(&0);
+            let delay_ms = *RETRY_DELAYS_MS.get(lease.attempt as usize - 1).unwrap_or(&0);
+            delivery.due_ms = ended_ms + delay_ms;
+            delivery.spread_ms = if status == Some(429) { delay_ms } else { 0 };
             delivery.due_since = at;
         } else {
             (delivery.next_attempt, delivery.due_ms) = (1, 0);
@@ -322,13 +332,14 @@ impl Model {
         self.endpoint(&lease.endpoint).update_gentle_start();
     }
 
-    /// The event keeps its attempt, and waits as for a first retry. The quota counts nothing.
-    fn apply_uncharged(&mut self, lease: &Lease, ended_ms: u64, excused: bool) {
+    /// The event keeps its attempt, and waits for a time in this range. The quota counts nothing.
+    fn apply_uncharged(&mut self, lease: &Lease, ended_ms: u64, wait_ms: Range<u64>, excused: bool) {
         let at = self.at;
         let endpoint = self.endpoint(&lease.endpoint);
         endpoint.recorded.push((lease.delivery.0.clone(), lease.attempt, "failed"));
         let delivery = endpoint.deliveries.get_mut(&lease.delivery).expect("the claim added it");
-        (delivery.splits, delivery.due_ms, delivery.due_since) = (None, ended_ms + RETRY_DELAYS_MS[0], at);
+        (delivery.splits, delivery.due_ms, delivery.due_since) = (None, ended_ms + wait_ms.start, at);
+        delivery.spread_ms = wait_ms.end - wait_ms.start;
         self.apply_failure(lease, excused);
     }
 }

@@ -12,6 +12,9 @@ use crate::trace::Rate;
 /// A gentle start ends at this pace.
 const FULL_PACE: u32 = 1_000;
 
+/// For how long the 429s of a provoked refusal use no attempts.
+const PROVOKED_FOR_MS: u64 = 60_000;
+
 /// The health of an endpoint. Times are in milliseconds.
 #[derive(Default)]
 pub struct Health {
@@ -29,7 +32,9 @@ pub struct Health {
     /// The requests since the rate was changed or the endpoint was enabled.
     requests_ms: Vec<u64>,
     gentle_start: Option<GentleStart>,
-    /// When a 429 last counted in the error quota, before the last commit.
+    /// When the last provoked refusal began, at the latest.
+    provoked_ms: Option<u64>,
+    /// When a 429 was last provoked or counted in the error quota, before the last commit.
     previous_429_ms: Option<u64>,
     /// Whether the last commit was such a 429, and the store has not reported the pace after it.
     has_new_429: bool,
@@ -220,6 +225,31 @@ impl Model {
         counts
     }
 
+    /// A 429 is provoked if the receiver has delivered, and more events wait. So are those that follow it within a minute.
+    /// `is_429` is false for the 429s that have another reason not to be charged.
+    pub fn check_provoked(&mut self, lease: &Lease, is_429: bool, provoked: bool) {
+        let (now_ms, on_schedule) = (self.now_ms, self.on_schedule);
+        let endpoint = self.endpoint(&lease.endpoint);
+        let has_delivered = endpoint.recorded.iter().any(|(.., outcome)| *outcome == "delivered");
+        let has_backlog = endpoint.certainly_waiting() > 1;
+        // A lane that was replaced takes its deliveries with it.
+        let has_first_lane = endpoint.lanes_max == 1;
+        let health = &mut endpoint.health;
+        let may_begin = has_delivered && health.probe.as_ref().is_none_or(|probe| probe.may_be_over);
+        let may_continue = health.provoked_ms.is_some_and(|since_ms| now_ms < since_ms + PROVOKED_FOR_MS);
+        let must_begin = has_delivered && has_backlog && has_first_lane && health.probe.is_none() && on_schedule;
+        if provoked {
+            health.has_new_429 = true;
+        }
+        if provoked && may_begin {
+            health.provoked_ms = Some(now_ms);
+        }
+        let is_right = if provoked { is_429 && (may_begin || may_continue) } else { !(is_429 && must_begin) };
+        if !is_right {
+            self.violation(Invariant::Pace, format!("provoked = {provoked} for {lease:?}"));
+        }
+    }
+
     /// Applies a delivery to the health of its endpoint.
     pub fn apply_success(&mut self, lease: &Lease) {
         let (now_ms, had_faults) = (self.now_ms, !self.on_schedule);
@@ -265,7 +295,7 @@ impl Model {
         let is_second = previous_ms.is_some_and(|previous_ms| now_ms - previous_ms < 60_000);
         let is_right = match (before, after) {
             (None, Some(_)) => previous_ms.is_some(),
-            (Some(before), Some(after)) => after >= before || is_429 && after == before / 2,
+            (Some(before), Some(after)) => after >= before || is_429 && after == (before / 2).max(1),
             (Some(_), None) => !(is_enabled && health.has_just_failed),
             (None, None) => !(is_enabled && is_second && on_schedule),
         };

@@ -272,8 +272,20 @@ impl Model {
             TraceEvent::BatchRecorded { lease, rows, removed, dropped } => {
                 self.apply_batch_outcome(*lease, rows, *removed, *dropped);
             }
-            &TraceEvent::AttemptRecorded { lease, delivered, disabled, exhausted, dropped, recovered, excused } => {
-                self.apply_outcome(lease, Recorded { delivered, disabled, exhausted, dropped, recovered, excused });
+            &TraceEvent::AttemptRecorded {
+                lease,
+                delivered,
+                disabled,
+                exhausted,
+                dropped,
+                recovered,
+                excused,
+                provoked,
+            } => {
+                self.apply_outcome(
+                    lease,
+                    Recorded { delivered, disabled, exhausted, dropped, recovered, excused, provoked },
+                );
             }
             TraceEvent::EventSkipped { lease, disabled, dropped } => self.apply_skip(*lease, *disabled, *dropped),
 

@@ -115,7 +115,9 @@ pub struct Delivery {
     /// The number of the next attempt, and its earliest time.
     pub next_attempt: u32,
     pub due_ms: u64,
-    /// When these two were determined.
+    /// How much later it may be after a 429.
+    pub spread_ms: u64,
+    /// When these were determined.
     pub due_since: usize,
     /// The first request that began with it since events of the endpoint were last restored.
     pub first_request: Option<usize>,
@@ -212,6 +214,7 @@ impl Delivery {
             state: DeliveryState::Pending,
             next_attempt: 1,
             due_ms: 0,
+            spread_ms: 0,
             due_since: 0,
             first_request: None,
             followed: Vec::new(),

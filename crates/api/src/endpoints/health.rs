@@ -6,6 +6,7 @@ use recadero_core::report::delay::{Brake, CatchUp, Delay, Lag};
 use recadero_core::report::next_step::NextStep;
 use recadero_core::report::remedies::Remedy;
 use recadero_core::report::state::{State, Symptom};
+use recadero_core::settings::found_pace::whole_per_second;
 use recadero_core::store::scans::Discard;
 use recadero_texts::Locale;
 use serde::Serialize;
@@ -106,8 +107,12 @@ impl HealthView {
             }
             (State::Retrying, _) => self.say("an event has failed, and will be retried"),
             (State::Limited { pace: None }, _) => self.say("the receiver has answered 429"),
-            (_, Some(Brake::FoundPace(pace))) => {
-                self.say(&format!("the receiver has answered 429, so requests are limited to {pace} per second"));
+            (_, Some(Brake::FoundPace(per_minute))) => {
+                let limit = match whole_per_second(per_minute) {
+                    Some(per_second) => format!("{per_second} per second"),
+                    None => format!("{per_minute} per minute"),
+                };
+                self.say(&format!("the receiver has answered 429, so requests are limited to {limit}"));
             }
             (_, Some(Brake::GentleStart { slowed_ms: 0 })) => {
                 self.say("just enabled, so events are sent slowly at first")

@@ -7,6 +7,7 @@ use recadero_core::report::delay::{Brake, CatchUp, Delay, Lag};
 use recadero_core::report::next_step::NextStep;
 use recadero_core::report::remedies::Remedy;
 use recadero_core::report::state::State;
+use recadero_core::settings::found_pace::whole_per_second;
 use recadero_core::store::scans::Discard;
 
 use crate::texts::Texts;
@@ -36,7 +37,10 @@ impl DelayNote {
             sentences.push(texts.delay.full.to_owned());
         }
         match delay.brake {
-            Some(Brake::FoundPace(pace)) => sentences.push((texts.delay.found_pace)(pace)),
+            Some(Brake::FoundPace(per_minute)) => sentences.push(match whole_per_second(per_minute) {
+                Some(per_second) => (texts.delay.found_pace)(per_second, texts.delay.per_second),
+                None => (texts.delay.found_pace)(per_minute, texts.delay.per_minute),
+            }),
             Some(Brake::GentleStart { .. }) if delay.is_measured => {}
             Some(Brake::GentleStart { slowed_ms: 0 }) => sentences.push(texts.delay.starting.to_owned()),
             Some(Brake::GentleStart { slowed_ms }) => sentences.push((texts.delay.slowed)(&time(slowed_ms))),

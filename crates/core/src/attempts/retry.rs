@@ -1,4 +1,4 @@
-//! The retry schedule.
+//! The retry schedule. After a 429, the delay is [spread](crate::store::lease::Commit::spread).
 
 use std::time::Duration;
 

@@ -45,7 +45,8 @@ impl WaitLimits {
     pub fn of(policy: &Policy) -> Self {
         let longest_ms = |waits: &[Duration]| waits.iter().copied().max().map_or(0, millis);
         let retry_ms = longest_ms(&policy.retry_delays);
-        let enabled_ms = retry_ms
+        // A retry after a 429 is spread up to twice its delay.
+        let enabled_ms = (2 * retry_ms)
             .max(longest_ms(&[policy.retry_after_max, policy.longest_timeout() + LEASE_MARGIN]))
             .max(TRIAL_WAIT_MS_MAX);
         let disabled_ms = enabled_ms.max(longest_ms(&policy.recovery));

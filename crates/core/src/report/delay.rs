@@ -11,7 +11,6 @@ use crate::advice::cause::Cause;
 use crate::attempts::endpoint_status::EndpointStatus;
 use crate::reporting::delay_warnings::{LATE_AFTER_MS, LONG_DELAY_MS};
 use crate::reporting::progress::{PROGRESS_AFTER_MS, PROGRESS_EVENTS_MIN, Progress, Reading};
-use crate::settings::pace::{Ramp, RampReason};
 
 /// A younger backlog is an ordinary burst.
 pub(super) const BACKLOG_AGE_MIN_MS: u64 = 10_000;
@@ -66,7 +65,7 @@ pub enum CatchUp {
 pub enum Brake {
     /// The configured rate.
     Rate,
-    /// The pace that 429s have set, in requests per second.
+    /// The pace that 429s have set, in requests per minute.
     FoundPace(u32),
     /// A gentle start. If a failure has halved it, it keeps its pace for `slowed_ms` more.
     GentleStart { slowed_ms: u64 },
@@ -92,7 +91,7 @@ impl Delay {
         let is_stopped = endpoint.health.probe.is_some() && !is_limited;
 
         // The speed of a gentle start says nothing about the receiver or the future.
-        let is_starting = limiting_ramp(endpoint).is_some_and(|ramp| ramp.reason != RampReason::Throttled);
+        let is_starting = limiting_ramp(endpoint).is_some_and(|ramp| !ramp.is_found());
         let progress = facts.progress.filter(|_| !is_stopped && !is_starting);
         let is_arriving = progress.is_some_and(|progress| is_arriving(&progress, age_ms));
         let measured = progress.and_then(|progress| measure(&progress, speed, is_arriving, may_be_hopeless));
@@ -203,7 +202,7 @@ impl Period {
 fn brake(facts: &Facts<'_>) -> Option<Brake> {
     let mut pace = facts.endpoint.health.pace;
     match limiting_ramp(facts.endpoint) {
-        Some(Ramp { reason: RampReason::Throttled, pace, .. }) => return Some(Brake::FoundPace(pace)),
+        Some(found) if found.is_found() => return Some(Brake::FoundPace(found.per_minute)),
         Some(start) => {
             return Some(Brake::GentleStart { slowed_ms: start.steady_until_ms.saturating_sub(facts.now_ms) });
         }

@@ -27,7 +27,7 @@ pub(super) fn of(facts: &Facts<'_>, is_limited: bool) -> Speed {
     let has_timed_out = attempts.iter().any(|it| it.row.outcome == Outcome::Failed(FailureReason::Timeout));
     let is_overwhelmed = has_timed_out && config.lanes > 1;
     let pace = endpoint.health.pace;
-    let has_found_pace = limiting_ramp(endpoint).is_some_and(|ramp| ramp.reason == RampReason::Throttled);
+    let has_found_pace = limiting_ramp(endpoint).is_some_and(|ramp| ramp.is_found());
     Speed {
         lanes: config.lanes,
         usable_lanes: usable_lanes(&deliveries).min(if is_overwhelmed { config.lanes } else { u16::MAX }),
@@ -69,7 +69,7 @@ fn obstacle(endpoint: &Endpoint, attempts: &[&Attempt], is_limited: bool) -> Opt
     let was_refused = attempts.iter().copied().chain(last).any(|it| is_refusal(it) && it.at_ms >= since_ms);
     match limiting_ramp(endpoint).map(|ramp| ramp.reason) {
         _ if is_limited || was_refused => Some(Obstacle::Refusals),
-        Some(RampReason::Throttled) => Some(Obstacle::Refusals),
+        Some(RampReason::Throttled { .. }) => Some(Obstacle::Refusals),
         Some(RampReason::Enabled { .. }) => Some(Obstacle::Held),
         None => None,
     }

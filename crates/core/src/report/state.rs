@@ -10,7 +10,6 @@ use crate::attempts::attempt::Outcome;
 use crate::attempts::endpoint_status::EndpointStatus;
 use crate::names;
 use crate::reporting::notice::DisableReason;
-use crate::settings::pace::RampReason;
 use crate::settings::policy::Policy;
 use crate::store::records::{Attempt, Consequence, Disabled, Endpoint};
 
@@ -25,7 +24,7 @@ pub enum State {
     Healthy,
     /// Nothing needs a repair, but new events wait for more than a minute.
     Behind,
-    /// Events wait because the receiver answers 429 if it gets more. The pace is in requests per second, if one was found.
+    /// Events wait because the receiver answers 429 if it gets more. The pace is in requests per minute, if one was found.
     Limited {
         pace: Option<u32>,
     },
@@ -112,8 +111,8 @@ impl State {
             return Self::Postponed;
         }
         if is_limited {
-            let found = limiting_ramp(endpoint).filter(|ramp| ramp.reason == RampReason::Throttled);
-            return Self::Limited { pace: found.map(|found| found.pace) };
+            let found = limiting_ramp(endpoint).filter(|ramp| ramp.is_found());
+            return Self::Limited { pace: found.map(|found| found.per_minute) };
         }
         let lag = delay.map_or(Lag::Burst, |delay| delay.lag);
         // A chat service's 429 uses no attempt, so its events only wait.
@@ -212,7 +211,7 @@ pub(super) fn is_limited(facts: &Facts<'_>, receiver: &Receiver, policy: &Policy
     }
     let throttling = endpoint.throttling;
     let was_refused_lately = throttling.is_recent(now_ms) && throttling.at_ms >= endpoint.config.updated_ms;
-    let has_found_pace = limiting_ramp(endpoint).is_some_and(|ramp| ramp.reason == RampReason::Throttled);
+    let has_found_pace = limiting_ramp(endpoint).is_some_and(|ramp| ramp.is_found());
     (was_refused_lately || has_found_pace) && !has_failed(last) && facts.backlog_age_ms() >= LIMITED_AFTER_MS
 }
 

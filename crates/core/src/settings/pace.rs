@@ -5,7 +5,7 @@
 //! - A **rate** that the owner or the operator has configured, with a burst.
 //! - A **gentle start** after the endpoint was enabled. It begins with one attempt at a time and doubles while events are
 //!   delivered, so a receiver that has just recovered is not overrun by its backlog.
-//! - A **found pace** for a receiver that answers 429. It follows the same curve.
+//! - A **found pace** for a receiver that answers 429. It begins with the same curve.
 //!
 //! An attempt takes a *token*. The time of the next token is all that is stored (GCRA), so the rate is exact for any
 //! number of processes. A lane that must wait reserves its token, and lanes therefore get their turns in the order in
@@ -66,11 +66,11 @@ pub struct Pace {
     pub ramp: Option<Ramp>,
 }
 
-/// A pace that doubles while events are delivered, and that failures halve.
+/// A pace that rises while events are delivered, and that failures halve.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Ramp {
-    /// How many attempts may begin in a second, and how many may be in flight.
-    pub pace: u32,
+    /// How many attempts may begin in a minute. They are evenly spaced.
+    pub per_minute: u32,
     /// The events that were delivered at this pace.
     pub delivered: u32,
     /// The pace does not increase before this time, in Unix milliseconds.
@@ -83,14 +83,32 @@ pub struct Ramp {
 pub enum RampReason {
     /// It was enabled, so this is a gentle start. Failures have halved its pace so many times.
     Enabled { halvings: u32 },
-    /// Its receiver answers 429, so this is a [found pace](super::found_pace).
-    Throttled,
+    /// Its receiver answers 429, so this is a [found pace](super::found_pace). The last pace that it has refused is 0
+    /// if there is none.
+    Throttled { refused_per_minute: u32 },
 }
 
 impl Ramp {
+    /// The pace at which a ramp begins: one attempt per second.
+    pub const FIRST_PER_MINUTE: u32 = 60;
+
+    /// The pace rounded up to attempts per second. As many may be in flight.
+    pub fn per_second(self) -> u32 {
+        self.per_minute.div_ceil(60)
+    }
+
+    /// Whether it is a found pace, and not a gentle start.
+    pub fn is_found(self) -> bool {
+        matches!(self.reason, RampReason::Throttled { .. })
+    }
+
+    fn interval_us(self) -> u64 {
+        60_000_000 / u64::from(self.per_minute)
+    }
+
     /// Whether it sends less than these lanes would, if each request takes this long.
     pub fn holds_back(self, lanes: u16, request_ms: u64) -> bool {
-        let busy_lanes = u64::from(self.pace) * request_ms.min(1_000) / 1_000;
+        let busy_lanes = u64::from(self.per_minute) * request_ms.min(1_000) / 60_000;
         busy_lanes < u64::from(lanes)
     }
 }
@@ -110,8 +128,8 @@ impl Pace {
 
     /// Begins a gentle start.
     pub fn start_gently(&mut self) {
-        self.ramp =
-            Some(Ramp { pace: 1, delivered: 0, steady_until_ms: 0, reason: RampReason::Enabled { halvings: 0 } });
+        let reason = RampReason::Enabled { halvings: 0 };
+        self.ramp = Some(Ramp { per_minute: Ramp::FIRST_PER_MINUTE, delivered: 0, steady_until_ms: 0, reason });
         self.taken_until_us = 0;
     }
 
@@ -123,13 +141,12 @@ impl Pace {
 
     /// How many attempts may be in flight. `None` if there is no limit.
     pub fn in_flight_max(&self) -> Option<u32> {
-        self.ramp.map(|ramp| ramp.pace)
+        self.ramp.map(Ramp::per_second)
     }
 
     /// The time between two tokens, in microseconds; 0 without a limit.
     pub fn token_interval_us(&self) -> u64 {
-        let of_ramp = self.ramp.map_or(0, |ramp| 1_000_000 / u64::from(ramp.pace));
-        self.interval_us.max(of_ramp)
+        self.interval_us.max(self.ramp.map_or(0, Ramp::interval_us))
     }
 
     /// Takes the next token. Returns the time from which it is valid, in Unix milliseconds, which may be now.
@@ -148,7 +165,7 @@ impl Pace {
         self.taken_until_us = self.taken_until_us.saturating_sub(self.token_interval_us());
     }
 
-    /// Records a delivered event. After as many deliveries as the pace allows in a second, a gentle start doubles its
+    /// Records a delivered event. After as many deliveries as the pace allows in a second, a ramp doubles its
     /// pace, and ends if that reaches the configured rate or 1,000 per second.
     pub fn record_delivery(&mut self, now_ms: u64) {
         let Some(ramp) = &mut self.ramp else { return };
@@ -156,37 +173,35 @@ impl Pace {
             return;
         }
         ramp.delivered += 1;
-        if ramp.delivered >= ramp.pace {
-            (ramp.pace, ramp.delivered) = (ramp.pace * 2, 0);
+        if ramp.delivered >= ramp.per_second() {
+            ramp.per_minute *= 2;
+            ramp.delivered = 0;
         }
-        if ramp.pace >= FULL_PACE || 1_000_000 / u64::from(ramp.pace) <= self.interval_us {
+        if ramp.per_second() >= FULL_PACE || ramp.interval_us() <= self.interval_us {
             self.ramp = None;
         }
     }
 
-    /// Records a failure that counts. It slows a gentle start, but not a found pace.
-    pub fn record_failure(&mut self, now_ms: u64) {
-        if let Some(RampReason::Enabled { halvings }) = self.ramp.map(|ramp| ramp.reason) {
-            let halvings = self.slow_down(halvings, now_ms);
-            self.ramp = self.ramp.map(|ramp| Ramp { reason: RampReason::Enabled { halvings }, ..ramp });
-        }
-    }
-
-    /// Interrupts the sending, and halves a ramp that has had so many halvings. Returns their new number.
+    /// Records a failure that counts. It interrupts and halves a gentle start, but not a found pace.
     ///
     /// A failure at the lowest pace is no sign of overload, so it does not delay the next increase. Rejected: ending that
     /// delay after a run of deliveries. A receiver that collapses at speed would fail often enough to be disabled.
-    pub(super) fn slow_down(&mut self, mut halvings: u32, now_ms: u64) -> u32 {
-        let Some(ramp) = &mut self.ramp else { return halvings };
-        if ramp.pace > 1 {
-            ramp.pace /= 2;
+    pub fn record_failure(&mut self, now_ms: u64) {
+        let Some(ramp) = &mut self.ramp else { return };
+        let RampReason::Enabled { halvings } = ramp.reason else { return };
+        if ramp.per_minute > Ramp::FIRST_PER_MINUTE {
+            ramp.per_minute /= 2;
             ramp.delivered = 0;
-            ramp.steady_until_ms = now_ms + (STEADY_MS << halvings.min(16)).min(STEADY_MS_MAX);
-            halvings += 1;
+            ramp.steady_until_ms = now_ms + steady_ms(halvings, STEADY_MS_MAX);
+            ramp.reason = RampReason::Enabled { halvings: halvings + 1 };
         }
         self.taken_until_us = self.taken_until_us.max((now_ms + PAUSE_MS) * 1_000);
-        halvings
     }
+}
+
+/// For how long a ramp keeps its pace that was halved so many times before.
+pub(super) fn steady_ms(earlier_halvings: u32, max_ms: u64) -> u64 {
+    (STEADY_MS << earlier_halvings.min(16)).min(max_ms)
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 -- The sorted set `failures` has a record `failure` for each, by the time at which the attempt ended.
 -- The set belongs to the workspace or the endpoint, as the operator has configured.
 --@include outbox/outbox health/health health/endpoint_counts dropped/discarding
---@constants RECOVERY_MS_MAX FAILURE_ENDPOINT
+--@constants FIRST_PER_MINUTE RECOVERY_MS_MAX FAILURE_ENDPOINT
 local EndpointState = {}
 
 -- Returns the endpoint or workspace that the quota applies to.
@@ -77,7 +77,8 @@ function EndpointState.enable(endpoint, reason)
   load_all_lanes(endpoint)
   if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then
     Health.end_start(health)
-    health.start_pace, health.taken_until_us = 1, 0
+    Health.set_per_minute(health, FIRST_PER_MINUTE)
+    health.taken_until_us = 0
   end
   Health.save(endpoint)
   count_inactive_backlog(endpoint, false, 0)

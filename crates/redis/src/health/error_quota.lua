@@ -22,7 +22,8 @@ function ErrorQuota.exceeds_quota(lane, request)
   local endpoint, attempt = lane.endpoint, read_attempt(lane.attempt)
   endpoint.counted_failures, endpoint.changed = endpoint.counted_failures + 1, true
   if request.is_429 == 1 then
-    Pace.record_429(endpoint, math.max(request.retry_delay_ms, request.retry_after_ms))
+    local pause_ms = math.max(request.retry_delay_ms + request.spread_ms, request.retry_after_ms)
+    Pace.record_429(endpoint, Pace.throttling_of(endpoint), pause_ms, request.is_last_attempt == 1)
   else
     Pace.record_failure(endpoint)
   end

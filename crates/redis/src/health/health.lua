@@ -13,16 +13,23 @@ function Health.of(endpoint)
   return endpoint.health
 end
 
+-- Read and set the pace of the ramp, which is 0 without one.
+function Health.per_minute(health)
+  return math.ceil(health.start_per_minute / 60) == health.start_pace and health.start_per_minute or 60 * health.start_pace
+end
+
+function Health.set_per_minute(health, per_minute)
+  health.start_per_minute, health.start_pace, health.start_delivered = per_minute, math.ceil(per_minute / 60), 0
+end
+
 -- The time between two tokens in microseconds, or 0 if the pace has no limit.
 function Health.token_interval_us(health)
-  local of_start = health.start_pace > 0 and math.floor(1000000 / health.start_pace) or 0
+  local of_start = health.start_pace > 0 and math.floor(60000000 / Health.per_minute(health)) or 0
   return math.max(health.interval_us, of_start)
 end
 
--- Read and set the reason of the ramp. The record `health` says how it is stored.
+-- The record `health` says how the reason of the ramp is stored.
 function Health.has_found_pace(health) return health.steady_until_ms > 0 and health.start_failures == 0 end
-
-function Health.set_found_pace(health) health.start_failures, health.steady_until_ms = 0, math.max(health.steady_until_ms, now) end
 
 function Health.save(endpoint)
   local health = endpoint.health
@@ -117,7 +124,8 @@ end
 
 -- Ends a gentle start or a found pace.
 function Health.end_start(health)
-  health.start_pace, health.start_delivered, health.steady_until_ms, health.start_failures = 0, 0, 0, 0
+  Health.set_per_minute(health, 0)
+  health.steady_until_ms, health.start_failures, health.refused_per_minute = 0, 0, 0
 end
 
 -- A gentle start ends when no event waits. A found pace does not.
@@ -127,12 +135,9 @@ function Health.end_start_if_empty(endpoint)
   if sum_backlog(endpoint.lanes) == 0 then Health.end_start(endpoint.health) end
 end
 
--- Lanes that wait for a token of the previous pace give it back and ask again. `previous_us` was the time between two
--- tokens. The measured progress belongs to that pace too.
-function Health.renew_tokens(endpoint, previous_us)
+-- Lanes that wait for a token give it back and ask again.
+function Health.return_tokens(endpoint)
   local health, first_ms = endpoint.health, nil
-  if Health.token_interval_us(health) == previous_us then return end
-  call('HDEL', endpoint.key, 'readings')
   load_all_lanes(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if lane.state == WAITING_WITH_TOKEN then
@@ -141,6 +146,13 @@ function Health.renew_tokens(endpoint, previous_us)
     end
   end
   if first_ms then health.taken_until_us = first_ms * 1000 end
+end
+
+-- The same if the pace has changed. `previous_us` was the time between two tokens. The measured progress belongs to that pace too.
+function Health.renew_tokens(endpoint, previous_us)
+  if Health.token_interval_us(endpoint.health) == previous_us then return end
+  call('HDEL', endpoint.key, 'readings')
+  Health.return_tokens(endpoint)
 end
 
 -- Puts a lane that has to wait for a token into the right state. Returns when it is due, or nil if it need not wait.

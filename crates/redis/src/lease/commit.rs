@@ -30,7 +30,7 @@ use crate::RedisStore;
 use crate::connection::ScriptCall;
 use crate::connection::reply::{bytes, corrupt};
 use crate::encoding::record::{Record, packed};
-use crate::schema::constants::{DISABLED_EXHAUSTED, KEPT_EXCUSED};
+use crate::schema::constants::{DISABLED_EXHAUSTED, KEPT_EXCUSED, KEPT_PROVOKED};
 use crate::schema::{
     AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, EvidenceCode, LeaseReply, OutcomeCode, ScopeCode,
     Step,
@@ -185,6 +185,7 @@ impl RedisStore {
                 dropped: lane.result.is_dropped == 1,
                 recovered: lane.result.is_recovered == 1,
                 excused: lane.result.is_dropped == KEPT_EXCUSED,
+                provoked: lane.result.is_dropped == KEPT_PROVOKED,
             });
         }
         Ok(results)
@@ -311,6 +312,8 @@ fn commit_arguments(commit: &Commit, policy: &Policy) -> CommitArguments {
         Evidence::Weak => EvidenceCode::Weak,
         Evidence::Conclusive => EvidenceCode::Conclusive,
     };
+    let is_429 = commit.pause_after_429().is_some();
+    let first_provoked_wait_ms = if is_429 { millis(commit.first_provoked_wait()) } else { 0 };
     let duration_ms = commit.row.duration_ms;
     let bucket = DURATION_BUCKETS_MS.iter().take_while(|bound_ms| duration_ms > **bound_ms).count();
     CommitArguments {
@@ -325,12 +328,14 @@ fn commit_arguments(commit: &Commit, policy: &Policy) -> CommitArguments {
         scope: scope as u8,
         evidence: evidence as u8,
         retry_after_ms: commit.retry_after.map_or(0, millis),
-        is_429: commit.pause_after_429().is_some().into(),
+        is_429: is_429.into(),
+        first_provoked_wait_ms: u16::try_from(first_provoked_wait_ms).unwrap_or(u16::MAX),
         is_swallowed: commit.is_swallowed().into(),
         is_last_attempt: is_last_attempt.into(),
         holds: (commit.next == AfterFailure::Hold).into(),
         retry_delay_ms: millis(retry_delay),
         repeat_delay_ms: millis(commit.repeat_delay(policy)),
+        spread_ms: millis(commit.spread),
         ended_ago_ms: millis(commit.ended_ago),
         duration_bucket: u8::try_from(bucket).expect("there are few buckets"),
         body_bytes: u32::try_from(commit.body_bytes).unwrap_or(u32::MAX),

@@ -44,6 +44,7 @@ local classes = {
   split = Failures.record_split,
   late_failure = with_consequence(Failures.record_late_failure, consequence_of_failure),
   excused_failure = Failures.record_excused_failure,
+  provoked_429 = Failures.record_provoked_429,
   failure = with_consequence(Failures.record_failure, consequence_of_failure),
 }
 for class, record_class in pairs(classes) do classes[class] = with_trouble(record_class) end

@@ -2,7 +2,7 @@
 --@include dropped/discarding lease/successes health/outage dropped/dropped health/error_quota audit/audit
 --@include lanes/subscription
 --@records verdict
---@constants DISABLED_EXHAUSTED
+--@constants DISABLED_EXHAUSTED PROVOKED_WAIT_MS_MAX
 local Failures = {}
 
 -- Drops the head after its last attempt.
@@ -97,9 +97,9 @@ function Failures.record_split(lane, request)
 end
 
 -- The head has failed, but uses neither an attempt nor the quota. Returns the effect.
-function Failures.repeat_uncharged(lane, request)
+function Failures.repeat_uncharged(lane, request, delay_ms)
   count_attempt(lane, request.duration_bucket, true, false)
-  return Failures.repeat_attempt(lane, request, Failures.retry_time(lane.endpoint, request, request.repeat_delay_ms))
+  return Failures.repeat_attempt(lane, request, Failures.retry_time(lane.endpoint, request, delay_ms))
 end
 
 -- An attempt has failed in an outage for which another lane pays.
@@ -107,8 +107,22 @@ function Failures.record_excused_failure(lane, request)
   set_pool(lane, SUSPECT)
   Outage.note_excused(lane, request)
   if request.evidence == EVIDENCE_CONCLUSIVE then Outage.pause_endpoint(lane, request) end
-  local effect = Failures.repeat_uncharged(lane, request)
+  local effect = Failures.repeat_uncharged(lane, request, request.repeat_delay_ms)
   effect.is_excused = true
+  return effect
+end
+
+-- Our pace has provoked a 429. It lowers the pace, and the endpoint pauses briefly.
+function Failures.record_provoked_429(lane, request)
+  local endpoint = lane.endpoint
+  set_pool(lane, SUSPECT)
+  local throttling = Pace.throttling_of(endpoint)
+  if Health.of(endpoint).is_probing == 0 then throttling.provoked_ms = now end
+  local wait_ms = math.min(request.first_provoked_wait_ms + now - throttling.provoked_ms, PROVOKED_WAIT_MS_MAX)
+  Pace.record_429(endpoint, throttling, math.max(wait_ms, request.retry_after_ms), false)
+  Outage.pause_endpoint(lane, request)
+  local effect = Failures.repeat_uncharged(lane, request, wait_ms)
+  effect.is_provoked = true
   return effect
 end
 
@@ -124,7 +138,7 @@ function Failures.record_failure(lane, request)
   set_pool(lane, SUSPECT)
   if request.scope == SCOPE_BUSY_CHANNEL then
     Outage.pause_endpoint(lane, request)
-    return Failures.repeat_uncharged(lane, request)
+    return Failures.repeat_uncharged(lane, request, request.repeat_delay_ms)
   end
   if request.scope == SCOPE_GONE then
     Failures.disable_after_failure(endpoint, 'gone')
@@ -145,5 +159,7 @@ function Failures.record_failure(lane, request)
     Failures.disable_after_failure(endpoint, 'exhausted')
     return {is_disabled = DISABLED_EXHAUSTED}
   end
-  return {retry_at_ms = Failures.retry_time(endpoint, request, request.retry_delay_ms), is_unwanted = not is_wanted}
+  local delay_ms = request.retry_delay_ms
+  if request.spread_ms > 0 and Pace.throttling_of(endpoint).has_dropped == 0 then delay_ms = delay_ms + request.spread_ms end
+  return {retry_at_ms = Failures.retry_time(endpoint, request, delay_ms), is_unwanted = not is_wanted}
 end

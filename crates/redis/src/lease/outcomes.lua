@@ -6,15 +6,31 @@
 -- is_disabled   as in the record `commit_result`
 -- is_dropped    the head was dropped
 -- is_excused    its failure was put down to an outage
+-- is_provoked   its failure was a 429 that our pace has provoked
 -- is_recovered  the endpoint was enabled
 -- retry_at_ms   when the head is attempted again
 -- is_unwanted   the head does not wait for that, because it will be skipped
 --
 -- The memory store has the same classes and functions.
 --@include lease/lease logs/attempts_log lanes/release lease/batch_size lease/followers health/outage lease/next_events
---@constants KEPT_EXCUSED
+--@include health/pace
+--@constants KEPT_EXCUSED KEPT_PROVOKED
 --@records commit_request commit_result step outcome batch
 local Outcomes = {}
+
+-- Whether a failure is a 429 that our pace has provoked. The rules are those of `settings::found_pace`.
+function Outcomes.is_provoked(endpoint, request)
+  if request.is_429 == 0 or request.scope == SCOPE_BUSY_CHANNEL then return false end
+  local health = Health.of(endpoint)
+  if health.is_probing == 1 then
+    local provoked_ms = Pace.throttling_of(endpoint).provoked_ms
+    return provoked_ms > 0 and provoked_ms <= now and now < provoked_ms + policy.provoked_for_ms
+  end
+  load_all_lanes(endpoint)
+  local has_delivered = false
+  for _, lane in ipairs(endpoint.lanes) do has_delivered = has_delivered or lane.delivered_below > 1 end
+  return has_delivered and (sum_backlog(endpoint.lanes) > 1 or health.start_pace > 0)
+end
 
 function Outcomes.classify(lane, request)
   local is_same_epoch = request.enable_epoch == lane.endpoint.enable_epoch
@@ -26,6 +42,7 @@ function Outcomes.classify(lane, request)
   if request.batch and request.batch.is_split == 1 then return 'split' end
   if not is_same_epoch then return 'late_failure' end
   if Outage.is_excused(lane, request) then return 'excused_failure' end
+  if Outcomes.is_provoked(lane.endpoint, request) then return 'provoked_429' end
   return 'failure'
 end
 
@@ -129,7 +146,7 @@ function Outcomes.record(lane, request, record_class)
     step, due_ms = Outcomes.continue_lane(lane, token_of(request.attempt), request.wants_next == 1 and may_continue)
   end
   if step ~= STEP_NEXT then end_lease(lane) end
-  local is_dropped = effect.is_dropped and 1 or effect.is_excused and KEPT_EXCUSED or 0
+  local is_dropped = effect.is_dropped and 1 or effect.is_excused and KEPT_EXCUSED or effect.is_provoked and KEPT_PROVOKED or 0
   local result = make_commit_result(step, effect.is_disabled or 0, is_dropped,
     effect.is_recovered and 1 or 0, effect.retry_at_ms or due_ms or 0)
   lane.last_commit = request.attempt .. result

@@ -142,7 +142,13 @@ fn read_endpoint(rows: &LogRows<'_>, reply: &EndpointReply, is_paused: bool, pol
         is_replaying: reply.is_replaying,
         quota_shares,
         throttling: throttling
-            .map(|ThrottlingRecord { at_ms, pause_ms, halvings }| Throttling { at_ms, pause_ms, halvings })
+            .map(|record| Throttling {
+                at_ms: record.at_ms,
+                pause_ms: record.pause_ms,
+                halvings: record.halvings,
+                provoked_ms: record.provoked_ms,
+                has_dropped: record.has_dropped == 1,
+            })
             .unwrap_or_default(),
         loss: loss.map(|LossRecord { events, since_ms, last_ms, epoch, is_told, copies, last_seq }| Loss {
             events,
@@ -224,12 +230,13 @@ fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
         charged: lane_number(&health.charged),
     };
     let is_throttled = health.steady_until_ms > 0 && health.start_failures == 0;
+    let has_exact_pace = health.start_per_minute.div_ceil(60) == health.start_pace;
     let ramp = Ramp {
-        pace: health.start_pace,
+        per_minute: if has_exact_pace { health.start_per_minute } else { 60 * health.start_pace },
         delivered: health.start_delivered,
         steady_until_ms: health.steady_until_ms,
         reason: if is_throttled {
-            RampReason::Throttled
+            RampReason::Throttled { refused_per_minute: health.refused_per_minute }
         } else {
             RampReason::Enabled { halvings: health.start_failures }
         },
@@ -243,7 +250,7 @@ fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
             interval_us: health.interval_us,
             burst: health.burst,
             taken_until_us: health.taken_until_us,
-            ramp: (ramp.pace > 0).then_some(ramp),
+            ramp: (ramp.per_minute > 0).then_some(ramp),
         },
     })
 }

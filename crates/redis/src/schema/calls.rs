@@ -101,6 +101,8 @@ record! {
         retry_after_ms: u64,
         /// 1 if the receiver has answered 429.
         is_429: u8,
+        /// The wait if that begins a provoked refusal.
+        first_provoked_wait_ms: u16,
         /// 1 if a bot filter has answered, although the event counts as delivered.
         is_swallowed: u8,
         is_last_attempt: u8,
@@ -110,6 +112,8 @@ record! {
         retry_delay_ms: u64,
         /// The same if the failure uses no attempt.
         repeat_delay_ms: u64,
+        /// What may be added to the delay of a retry after a 429.
+        spread_ms: u64,
         /// How long before the call the attempt ended.
         ended_ago_ms: u64,
         duration_bucket: u8,

@@ -16,8 +16,10 @@ use recadero_core::reporting::loss::{LOSS_PAUSE_MS, SHOWN_FOR_MS};
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, PROGRESS_EVENTS_MIN, PROGRESS_PERIOD_MS};
 use recadero_core::reporting::swallowed::RESEND_IN_DOUBT_MS;
-use recadero_core::settings::found_pace::{AFTER_PAUSE_MS, IDLE_MS_MAX, THROTTLING_WINDOW_MS};
-use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
+use recadero_core::settings::found_pace::{
+    AFTER_PAUSE_MS, IDLE_MS_MAX, PROVOKED_WAIT_MS_MAX, SMALLEST_STEP_DIVISOR, STEP_MS_MAX, THROTTLING_WINDOW_MS,
+};
+use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, Ramp, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
 use recadero_core::store::journal::{ERASURES_BYTES_MAX, ERASURES_REFUSED_MS_MAX, Erased, POSITIONS_PER_MS};
@@ -50,6 +52,8 @@ pub const ELEMENTS_PER_EVENT: u8 = 2;
 pub const DISABLED_EXHAUSTED: u8 = 2;
 /// A value of `is_dropped` in it.
 pub const KEPT_EXCUSED: u8 = 2;
+/// The same if our pace has provoked its 429.
+pub const KEPT_PROVOKED: u8 = 3;
 
 /// Fields of a partition's hash, for the gauges.
 pub const WAITING_EVENTS_FIELD: &str = "waiting_events";
@@ -203,6 +207,10 @@ fn rules() -> Vec<(&'static str, String)> {
         ("SPLITS_MAX", SPLITS_MAX.to_string()),
         ("STATS_HOURS", STATS_HOURS.to_string()),
         ("THROTTLING_WINDOW_MS", THROTTLING_WINDOW_MS.to_string()),
+        ("FIRST_PER_MINUTE", Ramp::FIRST_PER_MINUTE.to_string()),
+        ("PACE_STEP_MS_MAX", STEP_MS_MAX.to_string()),
+        ("PROVOKED_WAIT_MS_MAX", PROVOKED_WAIT_MS_MAX.to_string()),
+        ("SMALLEST_STEP_DIVISOR", SMALLEST_STEP_DIVISOR.to_string()),
         ("AFTER_PAUSE_MS", AFTER_PAUSE_MS.to_string()),
         ("PACE_IDLE_MS_MAX", IDLE_MS_MAX.to_string()),
         ("STEADY_MS", STEADY_MS.to_string()),
@@ -250,6 +258,7 @@ fn stored_values() -> Vec<(&'static str, String)> {
         // Its value if the head waits to make the same attempt again.
         ("REPEATED", 3.to_string()),
         ("KEPT_EXCUSED", KEPT_EXCUSED.to_string()),
+        ("KEPT_PROVOKED", KEPT_PROVOKED.to_string()),
         ("DISABLED_EXHAUSTED", DISABLED_EXHAUSTED.to_string()),
         ("ELEMENTS_PER_EVENT", ELEMENTS_PER_EVENT.to_string()),
         ("ATTEMPT_BYTES", size::<AttemptRecord>().to_string()),

@@ -66,11 +66,13 @@ texts! {
             es: format!("Un intento falló, así que estamos enviando despacio para proteger tu servidor. Aceleraremos \
                          en aproximadamente {time}."),
         }
-        found_pace(pace: u32) {
-            en: format!("Your server has answered 429, so we limit requests to {pace} per second. We try a higher speed \
-                         from time to time."),
-            es: format!("Tu servidor respondió 429, así que limitamos las solicitudes a {pace} por segundo. De vez en \
-                         cuando probamos una velocidad mayor."),
+        per_second { en: "per second", es: "por segundo" }
+        per_minute { en: "per minute", es: "por minuto" }
+        found_pace(requests: u32, period: &str) {
+            en: format!("Your server has answered 429, so we limit requests to {requests} {period}. We try a higher \
+                         speed from time to time."),
+            es: format!("Tu servidor respondió 429, así que limitamos las solicitudes a {requests} {period}. De vez \
+                         en cuando probamos una velocidad mayor."),
         }
         backlog_time(time: &str) {
             en: format!("At this rate, the queued events take {time}."),

@@ -694,6 +694,7 @@ impl Generator {
             outcome,
             next,
             retry_after,
+            spread: Duration::ZERO,
             ended_ago: Duration::from_millis(self.random.random_range(0..2_000)),
             row: Arc::new(AttemptRow {
                 event_id: lease.event.id.clone(),
@@ -730,6 +731,7 @@ impl Generator {
             read_ahead: lease.read_ahead.clone(),
             followers: Arc::default(),
         }
+        .with_spread()
     }
 
     fn give_back(&mut self, partition: Partition) -> Op {

@@ -139,7 +139,7 @@ const BUGS: &[Change] = &[
     ("return last and is_failure(read_numbered_row(last).row)", "return false"),
     ("if list.events > list.discarded then return true end", ""),
     ("if not is_skip_or_test(rows[i]) then return nil end", "if i < #rows then return nil end"),
-    ("swallowed.since_ms = math.min(swallowed.since_ms, received_ms)", "swallowed.since_ms = received_ms"),
+    ("swallowed.since_ms = math.min(swallowed.since_ms, first_ms)", "swallowed.since_ms = first_ms"),
     ("if DropWarnings.may_warn(swallowed.warned_ms) then", "if true then"),
     ("if list.gone > gone_before and DropWarnings.may_warn(list.eviction_warned_ms)", "if list.gone > gone_before"),
     // held events and warnings of drops
@@ -215,7 +215,7 @@ const BUGS: &[Change] = &[
     ("if other ~= lane and is_leased(other) then", "if false then"),
     ("health.taken_until_us = taken_until_us + interval_us", "health.taken_until_us = taken_until_us"),
     ("health.taken_until_us - Health.token_interval_us(health)", "health.taken_until_us"),
-    ("health.start_pace * 2, 0", "health.start_pace * 3, 0"),
+    ("per_minute * 2, 0", "per_minute * 3, 0"),
     ("if health.start_pace > 1 then", "health.start_pace = math.max(health.start_pace, 2) do"),
     ("now + wait_ms <= disabled_ms + RECOVERY_MS_MAX", "true"),
     ("health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')", "health.can_recover == 1"),
@@ -359,6 +359,11 @@ const FOUND_PACE_BUGS: &[Change] = &[
     ("and now <= throttling.at_ms + window_ms", ""),
     ("if health.start_pace == 0 or Health.has_found_pace(health) then", "if health.start_pace == 0 then"),
     ("throttling.pause_ms + AFTER_PAUSE_MS", "0"),
+    ("and now < provoked_ms + policy.provoked_for_ms", ""),
+    ("return has_delivered and (", "return ("),
+    ("and Pace.throttling_of(endpoint).has_dropped == 0 then", "then"),
+    ("if begins_refusal and Pace.is_recent(throttling) then", "if Pace.is_recent(throttling) then"),
+    ("and per_minute < health.refused_per_minute then", "and false then"),
 ];
 
 /// Bugs that only a delay of hours shows.

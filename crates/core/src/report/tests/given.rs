@@ -235,13 +235,14 @@ impl Given {
 
     /// The last 429 asked for a pause of 30 seconds.
     pub fn refused(mut self, ago_ms: u64) -> Self {
-        self.endpoint.throttling = Throttling { at_ms: NOW - ago_ms, pause_ms: 30 * SECOND, halvings: 0 };
+        self.endpoint.throttling = Throttling { at_ms: NOW - ago_ms, pause_ms: 30 * SECOND, ..Throttling::default() };
         self
     }
 
     pub fn at_found_pace(mut self, pace: u32) -> Self {
+        let reason = RampReason::Throttled { refused_per_minute: 0 };
         self.endpoint.health.pace.ramp =
-            Some(Ramp { pace, delivered: 0, steady_until_ms: NOW, reason: RampReason::Throttled });
+            Some(Ramp { per_minute: 60 * pace, delivered: 0, steady_until_ms: NOW, reason });
         self
     }
 

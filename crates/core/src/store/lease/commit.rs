@@ -12,6 +12,9 @@ use crate::attempts::health::FailureScope;
 use crate::attempts::health::outage::Evidence;
 use crate::attempts::retry::AfterFailure;
 use crate::ids::LaneId;
+use crate::process::clock::millis;
+use crate::security::sha256;
+use crate::settings::pace::PAUSE_MS;
 use crate::settings::policy::Policy;
 use crate::store::records::{AttemptRow, Config};
 
@@ -39,7 +42,9 @@ use crate::store::records::{AttemptRow, Config};
 /// - **Skipped.** As for a delivered event, but the lane stays in its pool, and its token is returned.
 /// - **Failed, and [excused](crate::attempts::health::outage) by an outage.** The event keeps its attempt, and makes it
 ///   again after [`Self::repeat_delay`], once the outage is over or its lane is the prober.
-/// - **Failed with the 429 of a chat service.** The endpoint pauses, and the event keeps its attempt in the same way.
+/// - **Failed with a 429 that our pace has [provoked](crate::settings::found_pace).** The endpoint pauses, and the event keeps
+///   its attempt. It makes it again after `retry_after`, and after at least [`Self::first_provoked_wait`].
+/// - **Failed with the 429 of a chat service.** The endpoint pauses, and the event keeps its attempt as in an outage.
 /// - **Failed otherwise, in the enable epoch of the lease.** The failure counts in the window of the
 ///   error quota, at the time when the attempt ended. It does not count if another failure of the endpoint has counted
 ///   since the lane was leased. Then `next` applies: the lane waits until that time plus the delay, or the event is
@@ -103,6 +108,10 @@ pub struct Commit {
     pub outcome: Outcome,
     /// What follows if the attempt failed.
     pub next: AfterFailure,
+    /// What is added to the delay of a retry after a 429, so that endpoints on one host do not all return in the same second. It is
+    /// not added once the [refusal](crate::settings::found_pace) has dropped an event: with longer delays, a receiver that only
+    /// answers 429 would never exceed the error quota.
+    pub spread: Duration,
     /// How long the receiver asks to wait before the next attempt.
     pub retry_after: Option<Duration>,
     /// How long ago the attempt ended.
@@ -135,6 +144,7 @@ impl Commit {
             enable_epoch: lease.enable_epoch,
             outcome: row.outcome,
             next,
+            spread: Duration::ZERO,
             retry_after: None,
             ended_ago: Duration::ZERO,
             row: Arc::new(row),
@@ -145,6 +155,30 @@ impl Commit {
             read_ahead: lease.read_ahead.clone(),
             followers: Arc::default(),
         }
+    }
+
+    /// Gives the retry after a 429 its [`Self::spread`].
+    #[must_use]
+    pub fn with_spread(mut self) -> Self {
+        if let AfterFailure::RetryAfter(delay) = self.next
+            && self.pause_after_429().is_some()
+        {
+            self.spread = self.random_part_of(delay);
+        }
+        self
+    }
+
+    /// The wait after the first 429 of a provoked refusal.
+    pub fn first_provoked_wait(&self) -> Duration {
+        let pause = Duration::from_millis(PAUSE_MS);
+        pause + self.random_part_of(pause)
+    }
+
+    /// The fencing token is random, but the lanes that one append has leased share it.
+    fn random_part_of(&self, delay: Duration) -> Duration {
+        let digest = sha256::digest(&[&self.token.0.to_be_bytes(), self.lane.endpoint.as_str().as_bytes()]);
+        let share = u16::from_be_bytes([digest[0], digest[1]]);
+        Duration::from_millis((millis(delay) * u64::from(share)) >> u16::BITS)
     }
 
     /// The followers that leave the lane with the head.
@@ -188,7 +222,7 @@ impl Commit {
             return None;
         }
         let retry_delay = if let AfterFailure::RetryAfter(delay) = self.next { delay } else { Duration::ZERO };
-        Some(retry_delay.max(self.retry_after.unwrap_or_default()))
+        Some((retry_delay + self.spread).max(self.retry_after.unwrap_or_default()))
     }
 
     /// What a failure says about an outage.
@@ -234,6 +268,8 @@ pub struct CommitResult {
     pub recovered: bool,
     /// Whether the failure was put down to an outage, and used neither an attempt nor the quota.
     pub excused: bool,
+    /// Whether the failure was a 429 that our pace has provoked, and used neither.
+    pub provoked: bool,
 }
 
 /// How a lane continues after a commit.

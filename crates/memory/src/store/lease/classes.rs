@@ -9,6 +9,7 @@ use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::WarningCause;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::reporting::swallowed::Swallowed;
+use recadero_core::settings::found_pace::provoked_for;
 use recadero_core::store::lease::Commit;
 
 use super::followers;
@@ -24,10 +25,11 @@ pub enum Class {
     Split,
     LateFailure,
     ExcusedFailure,
+    Provoked429,
     Failure,
 }
 
-pub fn classify(endpoint: &EndpointState, commit: &Commit, operation: &Operation<'_>) -> Class {
+pub fn classify(endpoint: &EndpointState, lane: &Lane, commit: &Commit, operation: &Operation<'_>) -> Class {
     let is_same_epoch = commit.enable_epoch == endpoint.enable_epoch;
     // A disabled endpoint makes attempts only to find out whether it has recovered.
     let is_recovery = is_same_epoch && endpoint.disabled.is_some();
@@ -39,6 +41,7 @@ pub fn classify(endpoint: &EndpointState, commit: &Commit, operation: &Operation
         Outcome::Failed(_) if commit.row.is_split() => Class::Split,
         Outcome::Failed(_) if !is_same_epoch => Class::LateFailure,
         Outcome::Failed(_) if is_excused(endpoint, commit, operation) => Class::ExcusedFailure,
+        Outcome::Failed(_) if is_provoked(endpoint, lane, commit, operation) => Class::Provoked429,
         Outcome::Failed(_) => Class::Failure,
     }
 }
@@ -47,6 +50,18 @@ fn is_excused(endpoint: &EndpointState, commit: &Commit, operation: &Operation<'
     let is_gone = commit.scope(operation.policy) == FailureScope::Gone;
     let has_failed = |other| endpoint.lanes.values().any(|lane| number(&lane.id) == other && lane.has_failed());
     !is_gone && endpoint.health.excuses(number(&commit.lane), commit.evidence(), has_failed, operation.now_ms)
+}
+
+/// Whether the failure is a 429 that our pace has [provoked](recadero_core::settings::found_pace).
+fn is_provoked(endpoint: &EndpointState, lane: &Lane, commit: &Commit, operation: &Operation<'_>) -> bool {
+    if commit.pause_after_429().is_none() || commit.config.format.is_chat() {
+        return false;
+    }
+    if endpoint.health.probe.is_some() {
+        return endpoint.throttling.is_still_provoked(millis(provoked_for(operation.policy)), operation.now_ms);
+    }
+    let has_delivered = endpoint.lanes.values().chain([lane]).any(|lane| lane.delivered_seq > 0);
+    has_delivered && (endpoint.backlog_events > 1 || endpoint.health.pace.ramp.is_some())
 }
 
 /// What recording an outcome has done.
@@ -127,13 +142,25 @@ impl Recorder<'_, '_> {
         if evidence == Evidence::Conclusive {
             self.pause_endpoint();
         }
-        self.repeat_uncharged()
+        self.repeat_uncharged(millis(self.commit.repeat_delay(self.operation.policy)))
+    }
+
+    /// Our pace has provoked a 429. It lowers the pace, and the endpoint pauses briefly.
+    pub fn record_provoked_429(&mut self) -> Effect {
+        let now_ms = self.operation.now_ms;
+        if self.endpoint.health.probe.is_none() {
+            self.endpoint.throttling.provoked_ms = now_ms;
+        }
+        let wait_ms = self.endpoint.throttling.provoked_wait_ms(millis(self.commit.first_provoked_wait()), now_ms);
+        self.endpoint.record_429(wait_ms.max(self.commit.retry_after.map_or(0, millis)), now_ms);
+        self.pause_endpoint();
+        self.repeat_uncharged(wait_ms)
     }
 
     /// The head has failed, but uses neither an attempt nor the quota.
-    fn repeat_uncharged(&mut self) -> Effect {
+    fn repeat_uncharged(&mut self, delay_ms: u64) -> Effect {
         self.count_failure(false);
-        let retry_at_ms = self.retry_time(millis(self.commit.repeat_delay(self.operation.policy)));
+        let retry_at_ms = self.retry_time(delay_ms);
         self.repeat_attempt(Some(retry_at_ms))
     }
 
@@ -147,7 +174,7 @@ impl Recorder<'_, '_> {
         let commit = self.commit;
         if commit.is_channel_busy() {
             self.pause_endpoint();
-            return self.repeat_uncharged();
+            return self.repeat_uncharged(millis(commit.repeat_delay(self.operation.policy)));
         }
         let scope = commit.scope(self.operation.policy);
         let mut effect = Effect::default();
@@ -173,7 +200,8 @@ impl Recorder<'_, '_> {
             return Effect { is_disabled: true, is_exhausted: true, ..effect };
         }
         let delay_ms = if let AfterFailure::RetryAfter(delay) = commit.next { millis(delay) } else { 0 };
-        let retry_at_ms = Some(self.retry_time(delay_ms));
+        let spread_ms = if self.endpoint.throttling.has_dropped { 0 } else { millis(commit.spread) };
+        let retry_at_ms = Some(self.retry_time(delay_ms + spread_ms));
         let head = self.head();
         head.attempt += 1;
         head.retry_ms = retry_at_ms;

@@ -34,7 +34,15 @@ pub fn commit(workspace: &mut WorkspaceState, commit: &Commit, operation: &mut O
 
 /// The result of a commit that records nothing.
 pub fn without_effect(next_step: NextStep) -> CommitResult {
-    CommitResult { next_step, disabled: false, exhausted: false, dropped: false, recovered: false, excused: false }
+    CommitResult {
+        next_step,
+        disabled: false,
+        exhausted: false,
+        dropped: false,
+        recovered: false,
+        excused: false,
+        provoked: false,
+    }
 }
 
 fn is_same_attempt(one: &Commit, other: &Commit) -> bool {
@@ -77,7 +85,7 @@ fn record(
     shared_quota: &mut ErrorQuota,
     operation: &mut Operation<'_>,
 ) -> CommitResult {
-    let class = classify(endpoint, commit, operation);
+    let class = classify(endpoint, lane, commit, operation);
     let ended_ms = operation.now_ms.saturating_sub(millis(commit.ended_ago));
     let is_before_erasure = lane.may_have_missed_erasure();
     let lease = lane.lease.take();
@@ -97,6 +105,7 @@ fn record(
         Class::Split => recorder.record_split(),
         Class::LateFailure => recorder.record_late_failure(),
         Class::ExcusedFailure => recorder.record_excused_failure(),
+        Class::Provoked429 => recorder.record_provoked_429(),
         Class::Failure => recorder.record_failure(),
     };
 
@@ -122,6 +131,7 @@ fn record(
         dropped: effect.is_dropped,
         recovered: class == Class::Recovery,
         excused: class == Class::ExcusedFailure,
+        provoked: class == Class::Provoked429,
     }
 }
 
@@ -133,7 +143,7 @@ fn consequence_of(class: Class, effect: &Effect, endpoint: &EndpointState) -> Op
         _ if effect.is_dropped => Some(Consequence::Dropped),
         _ if endpoint.disabled.is_some() => Some(Consequence::Held),
         Class::LateFailure => Some(Consequence::Retry),
-        Class::ExcusedFailure | Class::Failure => None,
+        Class::ExcusedFailure | Class::Provoked429 | Class::Failure => None,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use recadero_core::attempts::health::FailureScope;
 use recadero_core::attempts::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exceeds};
+use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::Notice;
 use recadero_core::reporting::notice::WarningCause;
@@ -31,7 +32,13 @@ impl Recorder<'_, '_> {
         let (now_ms, policy) = (operation.now_ms, operation.policy.quota);
         let window_ms = millis(policy.window);
         endpoint.health.counted_failures += 1;
-        endpoint.slow_down(commit.pause_after_429(), now_ms);
+        match commit.pause_after_429() {
+            Some(pause) => {
+                endpoint.record_429(millis(pause), now_ms);
+                endpoint.throttling.has_dropped |= !matches!(commit.next, AfterFailure::RetryAfter(_));
+            }
+            None => endpoint.change_pace(now_ms, |pace| pace.record_failure(now_ms)),
+        }
         let (quota, owner) = match policy.scope {
             QuotaScope::Workspace => (&mut **shared_quota, endpoint.workspace.as_str()),
             QuotaScope::Endpoint => (&mut endpoint.error_quota, endpoint.id.as_str()),

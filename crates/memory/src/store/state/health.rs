@@ -1,11 +1,9 @@
 //! Applies the rules of [`attempts::health`](recadero_core::attempts::health) to the lanes of an endpoint.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use recadero_core::attempts::health::{LaneNumber, Probe, Turn, recovery_ms, resume_ms};
 use recadero_core::ids::LaneId;
-use recadero_core::process::clock::millis;
 use recadero_core::reporting::audit::{ActorKind, AuditAction, AuditEntry};
 use recadero_core::reporting::notice::{DisableReason, EnableReason, NoticeKind};
 use recadero_core::settings::pace::{Pace, Rate};
@@ -90,16 +88,17 @@ impl EndpointState {
         }
     }
 
-    /// Applies a failure that counts to the pace. `pause_after_429` is set if it was a 429.
-    pub fn slow_down(&mut self, pause_after_429: Option<Duration>, now_ms: u64) {
-        if let Some(pause) = pause_after_429 {
-            let previous = self.throttling;
-            let mut next = previous;
-            self.change_pace(now_ms, |pace| next = previous.record_429(pace, millis(pause), now_ms));
-            self.throttling = next;
-        } else {
-            self.change_pace(now_ms, |pace| pace.record_failure(now_ms));
+    /// Applies a 429 to the pace, before it pauses the endpoint for this long.
+    pub fn record_429(&mut self, pause_ms: u64, now_ms: u64) {
+        let begins_refusal = self.health.probe.is_none();
+        // The prober must not wait behind the tokens of lanes that will be held.
+        if begins_refusal && self.health.pace.found().is_some() {
+            self.return_tokens(now_ms);
         }
+        let previous = self.throttling;
+        let mut next = previous;
+        self.change_pace(now_ms, |pace| next = previous.record_429(pace, begins_refusal, pause_ms, now_ms));
+        self.throttling = next;
     }
 
     /// Changes a gentle start or a found pace. Lanes that wait for a token of the previous pace give it back and ask again.
@@ -111,10 +110,15 @@ impl EndpointState {
             return;
         }
         self.readings = None;
-        let first_ms = self.lanes.values().filter(|lane| lane.has_token).filter_map(Lane::due_ms).min();
-        if let Some(first_ms) = first_ms {
-            self.health.pace = Pace { taken_until_us: first_ms * 1_000, ..previous };
-            change(&mut self.health.pace);
+        self.health.pace = previous;
+        self.return_tokens(now_ms);
+        change(&mut self.health.pace);
+    }
+
+    /// Lanes that wait for a token give it back and ask again.
+    fn return_tokens(&mut self, now_ms: u64) {
+        if let Some(first_ms) = self.lanes.values().filter(|lane| lane.has_token).filter_map(Lane::due_ms).min() {
+            self.health.pace.taken_until_us = first_ms * 1_000;
         }
         for lane in self.lanes.values_mut().filter(|lane| lane.has_token) {
             lane.make_ready(now_ms);

@@ -79,7 +79,7 @@ async fn drain(service: &InProcessService, target: &Target) -> u32 {
 async fn assert_pace_is_found(requests: u32, period: Duration) {
     let events = sized(3_300, 20_000);
     for limiter in [Limiter::FixedWindow, Limiter::TokenBucket] {
-        for (has_retry_after, lanes) in [(false, 1), (false, 16), (true, 1), (true, 16)] {
+        for (has_retry_after, lanes) in [(false, 1), (false, 64), (true, 1), (true, 16)] {
             let limit = Limit { requests, period, limiter, has_retry_after };
             let service = InProcessService::new(Policy::default(), limit.receiver());
             let target = service.create_target("a", lanes).await;
@@ -90,7 +90,7 @@ async fn assert_pace_is_found(requests: u32, period: Duration) {
             let allowed = received.last().unwrap().at.div_duration_f64(period) * f64::from(requests);
             let share = events as f64 / allowed;
             println!("{limit:?}, {lanes} lanes: {share:.2} of the limit, at most {failures} failures in the quota");
-            assert!(share >= 0.4);
+            assert!(share >= 0.6 && failures <= 1);
         }
     }
 }
@@ -132,9 +132,9 @@ async fn repeated_bursts_of_15_do_not_disable_a_receiver_that_allows_10_per_seco
     }
 }
 
-/// The requests in half an hour to a receiver that takes 100 ms, and fails one request in 100 seconds with this status. It also
-/// fails all requests at first, for this long.
-async fn requests_with_rare_failures(status: u16, at_first: Duration) -> usize {
+/// The requests from the tenth to the thirtieth minute to a receiver that takes 100 ms, and answers 429 once in 100 seconds. It also
+/// refuses all requests at first, for this long.
+async fn requests_with_rare_failures(at_first: Duration) -> usize {
     let next = Mutex::new(100 * SECOND);
     let service = InProcessService::new(Policy::default(), move |request| {
         let mut next = next.lock().unwrap();
@@ -142,24 +142,107 @@ async fn requests_with_rare_failures(status: u16, at_first: Duration) -> usize {
         if is_due {
             *next += 100 * SECOND;
         }
-        Reply::Status(if is_due || request.at < at_first { status } else { 200 }, SECOND / 10)
+        Reply::Status(if is_due || request.at < at_first { 429 } else { 200 }, SECOND / 10)
     });
     let target = service.create_target("a", 1).await;
-    service.publish_events(&target, 14_000).await;
+    service.publish_events(&target, 18_000).await;
     advance(30 * MINUTE).await;
     let endpoint = service.store.endpoint(&target.workspace, &target.endpoint).await.unwrap().unwrap();
     assert!(endpoint.disabled.is_none() && endpoint.backlog_events > 0);
-    service.requests("a").len()
+    service.requests("a").iter().filter(|request| request.at >= 10 * MINUTE).count()
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_receiver_with_one_429_in_100_seconds_is_not_slowed_down() {
-    // A 503 has the same pause, and sets no pace.
-    let unpaced = requests_with_rare_failures(503, Duration::ZERO).await;
-    assert_eq!(requests_with_rare_failures(429, Duration::ZERO).await, unpaced);
+    for at_first in [Duration::ZERO, 61 * SECOND] {
+        // 12,000 requests fit into that time. Each of twelve 429s pauses them for up to two seconds.
+        let requests = requests_with_rare_failures(at_first).await;
+        assert!(requests >= 11_400, "{requests} after 429s for {at_first:?}");
+    }
+}
 
-    let unpaced = requests_with_rare_failures(503, 40 * SECOND).await;
-    let paced = requests_with_rare_failures(429, 40 * SECOND).await;
-    println!("after two 429s in a row: {paced} requests, and {unpaced} without a pace");
-    assert!(paced * 100 >= unpaced * 95);
+#[tokio::test(start_paused = true)]
+async fn six_limited_receivers_of_one_workspace_each_get_most_of_their_limit() {
+    let limit = |requests, period, limiter, has_retry_after| Limit { requests, period, limiter, has_retry_after };
+    let limits = [
+        limit(10, SECOND, Limiter::FixedWindow, false),
+        limit(10, SECOND, Limiter::TokenBucket, true),
+        limit(100, MINUTE, Limiter::FixedWindow, false),
+        limit(100, MINUTE, Limiter::FixedWindow, true),
+        limit(2, SECOND, Limiter::FixedWindow, true),
+        limit(2, SECOND, Limiter::TokenBucket, false),
+    ];
+    let receivers = limits.map(Limit::receiver);
+    let service = InProcessService::new(Policy::default(), move |request| {
+        receivers[request.path.parse::<usize>().unwrap()](request)
+    });
+    let workspace = service.create_workspace("w").await;
+    let mut targets = Vec::new();
+    for (path, lanes) in [1, 16, 1, 16, 64, 1].into_iter().enumerate() {
+        let endpoint = service.create_endpoint(&workspace, &path.to_string(), lanes).await;
+        targets.push(Target { workspace: workspace.clone(), endpoint });
+    }
+    let minutes = sized(30, 120);
+    service.publish_events(&targets[0], 600 * minutes).await;
+    advance(MINUTE * u32::try_from(minutes).unwrap()).await;
+    for (target, limit) in targets.iter().zip(limits) {
+        let (failures, dropped, waiting) = service.consequences(target).await;
+        let allowed = minutes as f64 * MINUTE.div_duration_f64(limit.period) * f64::from(limit.requests);
+        let share = (600 * minutes - waiting) as f64 / allowed;
+        println!("{limit:?}: {share:.2} of the limit, {failures} failures in the quota");
+        assert!(share >= 0.7 && dropped == 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_that_only_answers_429_is_disabled_even_if_it_has_worked() {
+    for works_for in [Duration::ZERO, SECOND] {
+        let service = InProcessService::new(Policy::default(), move |request| {
+            Reply::Status(if request.at < works_for { 200 } else { 429 }, DELIVERY_TIME)
+        });
+        let target = service.create_target("a", 1).await;
+        service.publish_events(&target, 200).await;
+        advance(30 * MINUTE).await;
+        let endpoint = service.store.endpoint(&target.workspace, &target.endpoint).await.unwrap().unwrap();
+        assert!(endpoint.disabled.is_some(), "{works_for:?}");
+    }
+}
+
+/// 200 workspaces get so many events each, for one host. Returns how many of them are dropped.
+async fn drops_at_a_shared_host(requests_per_second: u32, events: u64) -> usize {
+    let limiter = Limiter::FixedWindow;
+    let limit = Limit { requests: requests_per_second, period: SECOND, limiter, has_retry_after: false };
+    let service = InProcessService::new(Policy::default(), limit.receiver());
+    let mut targets = Vec::new();
+    for number in 0..200 {
+        targets.push(service.create_target(&format!("w{number}"), 1).await);
+    }
+    for target in &targets {
+        service.publish_events(target, events).await;
+    }
+    loop {
+        advance(MINUTE).await;
+        let (mut dropped, mut waiting) = (0, 0);
+        for target in &targets {
+            let consequences = service.consequences(target).await;
+            dropped += consequences.1;
+            waiting += consequences.2;
+        }
+        if waiting == 0 {
+            println!("{events} events each: {dropped} dropped, after {:?}", service.now());
+            return dropped;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn single_events_of_200_workspaces_all_arrive_at_a_host_with_a_limit() {
+    for requests_per_second in [20, 50] {
+        assert_eq!(drops_at_a_shared_host(requests_per_second, 1).await, 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn imports_of_200_workspaces_all_arrive_at_a_host_with_a_limit() {
+    assert_eq!(drops_at_a_shared_host(50, sized(100, 1_000)).await, 0);
 }

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::lease::{Claim, Lease, NextStep};
+use recadero_core::store::lease::{Claim, Commit, Lease, NextStep};
 use recadero_core::store::records::{Config, PutResult};
 
 use super::pace::attempts_per_second;
@@ -15,8 +16,11 @@ use crate::store::store_fixture::{SECOND, StoreFixture, ep, lane, ws};
 promises! {
     one_429_sets_no_pace_and_neither_does_another_after_more_than_a_minute,
     after_the_second_429_within_a_minute_the_pace_doubles_from_one_per_second,
-    only_a_429_halves_a_found_pace,
-    a_429_after_a_minute_at_a_steady_pace_does_not_halve_it,
+    only_the_first_429_of_a_refusal_halves_a_found_pace,
+    a_refused_pace_is_approached_in_steps_and_then_doubles,
+    the_429s_of_a_receiver_that_has_just_delivered_are_not_charged_for_a_minute,
+    the_429_of_a_single_event_is_not_put_down_to_our_pace,
+    a_429_after_a_minute_of_sending_does_not_halve_the_pace,
     a_found_pace_outlasts_an_empty_backlog_for_ten_minutes,
     a_found_pace_ends_at_the_rate_after_a_minute_without_a_429,
     another_url_or_rate_ends_a_found_pace,
@@ -41,6 +45,11 @@ async fn next_lease(fixture: &StoreFixture) -> Lease {
     }
 }
 
+async fn deliver_one(fixture: &StoreFixture) {
+    let commit = fixture.commit_of(&next_lease(fixture).await, Outcome::Delivered);
+    fixture.commit(&Commit { wants_next: false, ..commit }).await;
+}
+
 /// Fails the next attempt, and waits until its retry is due.
 async fn fail_and_wait(fixture: &StoreFixture, status: u16) {
     match fail_with(fixture, &next_lease(fixture).await, status).await.next_step {
@@ -49,8 +58,9 @@ async fn fail_and_wait(fixture: &StoreFixture, status: u16) {
     }
 }
 
+/// In requests per minute.
 async fn found_pace(fixture: &StoreFixture) -> Option<u32> {
-    fixture.endpoint("ep_a").await.health.pace.found().map(|found| found.pace)
+    fixture.endpoint("ep_a").await.health.pace.found().map(|found| found.per_minute)
 }
 
 async fn configure(fixture: &StoreFixture, change: impl FnOnce(&mut Config)) {
@@ -76,7 +86,7 @@ async fn one_429_sets_no_pace_and_neither_does_another_after_more_than_a_minute(
         publish(&fixture, prefix, 5).await;
         fail_and_wait(&fixture, 429).await;
         assert_eq!(fixture.deliver_all().await.len(), 5);
-        fixture.advance(31 * SECOND);
+        fixture.advance(61 * SECOND);
     }
 }
 
@@ -86,28 +96,71 @@ async fn after_the_second_429_within_a_minute_the_pace_doubles_from_one_per_seco
     assert_eq!(attempts_per_second(&fixture, 4).await, [1, 2, 4, 8]);
 }
 
-async fn only_a_429_halves_a_found_pace(open: &Open) {
-    let fixture = paced_fixture(open, 20, None).await;
-    attempts_per_second(&fixture, 3).await;
-    for (status, pace) in [(500, 8), (503, 8), (429, 4)] {
-        fail_and_wait(&fixture, status).await;
-        assert_eq!(found_pace(&fixture).await, Some(pace), "{status}");
+async fn only_the_first_429_of_a_refusal_halves_a_found_pace(open: &Open) {
+    for (statuses, per_minute) in [(&[500, 503][..], 480), (&[429], 240), (&[429, 429, 429], 240)] {
+        let fixture = paced_fixture(open, 20, None).await;
+        attempts_per_second(&fixture, 3).await;
+        for status in statuses {
+            fail_and_wait(&fixture, *status).await;
+        }
+        assert_eq!(found_pace(&fixture).await, Some(per_minute), "{statuses:?}");
     }
 }
 
-async fn a_429_after_a_minute_at_a_steady_pace_does_not_halve_it(open: &Open) {
+async fn a_refused_pace_is_approached_in_steps_and_then_doubles(open: &Open) {
+    let fixture = paced_fixture(open, 40, None).await;
+    attempts_per_second(&fixture, 3).await;
+    fail_and_wait(&fixture, 429).await;
+    for per_minute in [240, 360, 420, 450, 465, 480] {
+        deliver_one(&fixture).await;
+        assert_eq!(found_pace(&fixture).await, Some(per_minute));
+        fixture.advance(15 * SECOND);
+    }
+    assert_eq!(attempts_per_second(&fixture, 2).await, [8, 16]);
+}
+
+async fn the_429s_of_a_receiver_that_has_just_delivered_are_not_charged_for_a_minute(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    publish(&fixture, "e", 3).await;
+    deliver_one(&fixture).await;
+    let began_ms = fixture.now_ms();
+    let mut waits = Vec::new();
+    while fixture.now_ms() < began_ms + 60_000 {
+        let lease = next_lease(&fixture).await;
+        let result = fail_with(&fixture, &lease, 429).await;
+        assert_eq!((lease.attempt, result.provoked, fixture.quota_used().await), (1, true, 0));
+        let NextStep::Waiting { wait, .. } = result.next_step else { panic!("{result:?}") };
+        waits.push(wait);
+        fixture.advance(wait);
+    }
+    assert!((SECOND..2 * SECOND).contains(&waits[0]) && waits.is_sorted(), "{waits:?}");
+    assert_eq!(waits.last(), Some(&(15 * SECOND)));
+    fail_and_wait(&fixture, 429).await;
+    assert_eq!((next_lease(&fixture).await.attempt, fixture.quota_used().await), (2, 1));
+}
+
+async fn the_429_of_a_single_event_is_not_put_down_to_our_pace(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    publish(&fixture, "e", 2).await;
+    deliver_one(&fixture).await;
+    fail_and_wait(&fixture, 429).await;
+    assert_eq!(fixture.quota_used().await, 1);
+}
+
+async fn a_429_after_a_minute_of_sending_does_not_halve_the_pace(open: &Open) {
     let fixture = paced_fixture(open, 80, None).await;
     attempts_per_second(&fixture, 6).await;
     // The fourth halving keeps the pace for two minutes.
-    for pace in [32, 16, 8, 4] {
+    for per_minute in [1_920, 960, 480, 240] {
         fail_and_wait(&fixture, 429).await;
-        fixture.deliver_from(next_lease(&fixture).await).await;
-        assert_eq!(found_pace(&fixture).await, Some(pace));
+        deliver_one(&fixture).await;
+        assert_eq!(found_pace(&fixture).await, Some(per_minute));
     }
     fixture.advance(MINUTE + SECOND);
-    for pace in [4, 2] {
+    for per_minute in [240, 120] {
         fail_and_wait(&fixture, 429).await;
-        assert_eq!(found_pace(&fixture).await, Some(pace));
+        deliver_one(&fixture).await;
+        assert_eq!(found_pace(&fixture).await, Some(per_minute));
     }
 }
 
@@ -134,7 +187,7 @@ async fn a_found_pace_ends_at_the_rate_after_a_minute_without_a_429(open: &Open)
 async fn another_url_or_rate_ends_a_found_pace(open: &Open) {
     type Change = fn(&mut Config);
     let changes: [(Change, Option<u32>); 3] = [
-        (|config| config.description.push('!'), Some(1)),
+        (|config| config.description.push('!'), Some(60)),
         (|config| config.url.push_str("/other"), None),
         (|config| config.rate = Some(Rate { events: 9, per_seconds: 1, burst: 1 }), None),
     ];
@@ -152,7 +205,7 @@ async fn two_429s_turn_a_gentle_start_into_a_found_pace(open: &Open) {
     publish(&fixture, "e", 20).await;
     fixture.enable("ep_a").await;
     attempts_per_second(&fixture, 3).await;
-    for pace in [None, Some(2)] {
+    for pace in [None, Some(60)] {
         fail_and_wait(&fixture, 429).await;
         assert_eq!(found_pace(&fixture).await, pace);
     }
