@@ -129,7 +129,7 @@ async fn a_receiver_that_allows_ten_requests_per_second_gets_all_events_and_stay
     let failures = service.failures("acme").await;
     report(&[("failures that count", failures.into()), ("all delivered after", format_duration(started.elapsed()))]);
     assert!(was_paced);
-    assert_eq!(receiver.count() as u64, events as u64 + failures);
+    assert!(failures == 0 && receiver.count() > events, "there are 429s, and none of them counts");
     assert_complete_and_in_order(&receiver, "/", events);
 }
 

@@ -276,7 +276,12 @@ impl Model {
             if disabled || dropped {
                 self.violation(Invariant::FailingEndpoints, format!("{attempt} is excused, but has consequences"));
             }
-            let wait_ms = if provoked { PROVOKED_WAITS_MS } else { RETRY_DELAYS_MS[0]..RETRY_DELAYS_MS[0] };
+            let wait_ms = match (provoked, status) {
+                (true, _) => PROVOKED_WAITS_MS,
+                // It may belong to the provoked refusal of another lane.
+                (false, Some(429)) if excused => PROVOKED_WAITS_MS.start..RETRY_DELAYS_MS[0],
+                (false, _) => RETRY_DELAYS_MS[0]..RETRY_DELAYS_MS[0],
+            };
             return self.apply_uncharged(&lease, ended_ms, wait_ms, excused);
         }
         let (may_disable, may_stay_enabled) = match has_failed && !is_gone && self.counts_in_quota(&lease) {

@@ -2,7 +2,7 @@
 //!
 //! A 429 pauses the endpoint until an event is delivered. The 429s of one such pause are a *refusal*.
 //!
-//! **Who pays.** A refusal is *provoked* if the receiver has accepted the previous request, and Recadero was sending as fast as it
+//! **Who pays.** A refusal is *provoked* if the endpoint has delivered and is not failing, and Recadero was sending as fast as it
 //! may: further events wait, or a ramp sets the pace. For [`provoked_for`], its 429s use neither attempts nor quota, and are
 //! repeated after seconds. Later ones are failures like any other, so a receiver that only answers 429 is disabled.
 //!
@@ -10,7 +10,8 @@
 //!
 //! 1. It starts at one request per second, and doubles like a gentle start.
 //! 2. A refusal halves it, and the refused pace is remembered. One that follows a minute of sending does not: a receiver that
-//!    answers 429 now and then, whatever it gets, would be slowed down to nothing.
+//!    answers 429 now and then, whatever it gets, would be slowed down to nothing. For the same reason, the pace goes below one request
+//!    per second only if the previous refusal outlasted its first short wait.
 //! 3. From there, each step goes half of the way back. A step lasts longer with each halving, up to [`STEP_MS_MAX`].
 //! 4. If the refused pace lasts a whole step, the limit has changed, and the pace doubles again.
 //!
@@ -21,7 +22,7 @@
 
 use std::time::Duration;
 
-use super::pace::{Pace, Ramp, RampReason, steady_ms};
+use super::pace::{PAUSE_MS, Pace, Ramp, RampReason, steady_ms};
 use super::policy::Policy;
 
 /// The longest period of a limit that is found without `Retry-After`.
@@ -83,10 +84,11 @@ impl Throttling {
     #[must_use]
     pub fn record_429(mut self, pace: &mut Pace, begins_refusal: bool, pause_ms: u64, now_ms: u64) -> Self {
         if let Some(found) = pace.found() {
-            if begins_refusal && self.is_recent(now_ms) {
+            let lowest = if self.pause_ms < 2 * PAUSE_MS { Ramp::FIRST_PER_MINUTE } else { 1 };
+            if begins_refusal && self.is_recent(now_ms) && found.per_minute > lowest {
                 self.halvings += 1;
                 pace.ramp = Some(Ramp {
-                    per_minute: (found.per_minute / 2).max(1),
+                    per_minute: (found.per_minute / 2).max(lowest),
                     delivered: 0,
                     steady_until_ms: now_ms + pause_ms.min(STEP_MS_MAX) + self.step_ms(),
                     reason: RampReason::Throttled { refused_per_minute: found.per_minute },

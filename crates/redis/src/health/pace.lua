@@ -16,6 +16,12 @@ end
 -- Whether the endpoint has been sending for no more than a minute since the last 429.
 function Pace.is_recent(throttling) return Pace.is_within(throttling, throttling.pause_ms + THROTTLING_WINDOW_MS) end
 
+-- Whether a further 429 of a refusal is still provoked.
+function Pace.is_still_provoked(endpoint)
+  local provoked_ms = Pace.throttling_of(endpoint).provoked_ms
+  return provoked_ms > 0 and provoked_ms <= now and now < provoked_ms + policy.provoked_for_ms
+end
+
 -- For how long a ramp keeps its pace that was halved so many times before.
 function Pace.steady_ms(earlier_halvings, max_ms) return math.min(STEADY_MS * 2 ^ math.min(earlier_halvings, 16), max_ms) end
 
@@ -77,11 +83,12 @@ function Pace.record_429(endpoint, throttling, pause_ms, ends_retries)
   if Health.has_found_pace(health) then
     -- The prober must not wait behind the tokens of lanes that will be held.
     if begins_refusal then Health.return_tokens(endpoint) end
-    if begins_refusal and Pace.is_recent(throttling) then
+    local refused = Health.per_minute(health)
+    local lowest = throttling.pause_ms < 2 * PAUSE_MS and FIRST_PER_MINUTE or 1
+    if begins_refusal and Pace.is_recent(throttling) and refused > lowest then
       throttling.halvings = throttling.halvings + 1
-      local refused = Health.per_minute(health)
       local steady_ms = math.min(pause_ms, PACE_STEP_MS_MAX) + Pace.step_ms(throttling)
-      Pace.set_found(endpoint, math.max(math.floor(refused / 2), 1), refused, now + steady_ms)
+      Pace.set_found(endpoint, math.max(math.floor(refused / 2), lowest), refused, now + steady_ms)
     end
     Health.save(endpoint)
   elseif Pace.is_within(throttling, math.max(THROTTLING_WINDOW_MS, throttling.pause_ms + AFTER_PAUSE_MS)) then

@@ -107,7 +107,8 @@ function Failures.record_excused_failure(lane, request)
   set_pool(lane, SUSPECT)
   Outage.note_excused(lane, request)
   if request.evidence == EVIDENCE_CONCLUSIVE then Outage.pause_endpoint(lane, request) end
-  local effect = Failures.repeat_uncharged(lane, request, request.repeat_delay_ms)
+  local is_provoked = request.is_429 == 1 and Pace.is_still_provoked(lane.endpoint)
+  local effect = Failures.repeat_uncharged(lane, request, is_provoked and request.first_provoked_wait_ms or request.repeat_delay_ms)
   effect.is_excused = true
   return effect
 end

@@ -22,10 +22,7 @@ local Outcomes = {}
 function Outcomes.is_provoked(endpoint, request)
   if request.is_429 == 0 or request.scope == SCOPE_BUSY_CHANNEL then return false end
   local health = Health.of(endpoint)
-  if health.is_probing == 1 then
-    local provoked_ms = Pace.throttling_of(endpoint).provoked_ms
-    return provoked_ms > 0 and provoked_ms <= now and now < provoked_ms + policy.provoked_for_ms
-  end
+  if health.is_probing == 1 then return Pace.is_still_provoked(endpoint) end
   load_all_lanes(endpoint)
   local has_delivered = false
   for _, lane in ipairs(endpoint.lanes) do has_delivered = has_delivered or lane.delivered_below > 1 end

@@ -174,9 +174,10 @@ texts! {
         failure_title { en: "When a delivery fails", es: "Si una entrega falla" }
         /// The waits between attempts.
         retries(waits: &str) {
-            en: format!("We try again after these waits: {waits}. Later events wait, so the order is kept."),
-            es: format!("Lo reintentamos tras estas esperas: {waits}. Los eventos posteriores esperan para mantener el \
-                         orden."),
+            en: format!("We try again after these waits: {waits}. After a 429, they can be up to twice as long. \
+                         Later events wait, so the order is kept."),
+            es: format!("Lo reintentamos tras estas esperas: {waits}. Tras un 429, pueden durar hasta el doble. \
+                         Los eventos posteriores esperan para mantener el orden."),
         }
         /// What follows the last attempt, for each default of the operator.
         then_dropped {

@@ -43,7 +43,8 @@ use crate::store::records::{AttemptRow, Config};
 /// - **Failed, and [excused](crate::attempts::health::outage) by an outage.** The event keeps its attempt, and makes it
 ///   again after [`Self::repeat_delay`], once the outage is over or its lane is the prober.
 /// - **Failed with a 429 that our pace has [provoked](crate::settings::found_pace).** The endpoint pauses, and the event keeps
-///   its attempt. It makes it again after `retry_after`, and after at least [`Self::first_provoked_wait`].
+///   its attempt. It makes it again after `retry_after`, and after at least [`Self::first_provoked_wait`]. That is also the
+///   wait of the other lanes whose 429s that pause excuses.
 /// - **Failed with the 429 of a chat service.** The endpoint pauses, and the event keeps its attempt as in an outage.
 /// - **Failed otherwise, in the enable epoch of the lease.** The failure counts in the window of the
 ///   error quota, at the time when the attempt ended. It does not count if another failure of the endpoint has counted

@@ -142,7 +142,11 @@ impl Recorder<'_, '_> {
         if evidence == Evidence::Conclusive {
             self.pause_endpoint();
         }
-        self.repeat_uncharged(millis(self.commit.repeat_delay(self.operation.policy)))
+        let policy = self.operation.policy;
+        let is_provoked = self.commit.pause_after_429().is_some()
+            && self.endpoint.throttling.is_still_provoked(millis(provoked_for(policy)), self.operation.now_ms);
+        let delay = if is_provoked { self.commit.first_provoked_wait() } else { self.commit.repeat_delay(policy) };
+        self.repeat_uncharged(millis(delay))
     }
 
     /// Our pace has provoked a 429. It lowers the pace, and the endpoint pauses briefly.

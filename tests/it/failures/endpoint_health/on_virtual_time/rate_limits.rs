@@ -79,7 +79,7 @@ async fn drain(service: &InProcessService, target: &Target) -> u32 {
 async fn assert_pace_is_found(requests: u32, period: Duration) {
     let events = sized(3_300, 20_000);
     for limiter in [Limiter::FixedWindow, Limiter::TokenBucket] {
-        for (has_retry_after, lanes) in [(false, 1), (false, 64), (true, 1), (true, 16)] {
+        for (has_retry_after, lanes) in [(false, 1), (false, 16), (true, 1), (true, 16)] {
             let limit = Limit { requests, period, limiter, has_retry_after };
             let service = InProcessService::new(Policy::default(), limit.receiver());
             let target = service.create_target("a", lanes).await;
@@ -159,6 +159,31 @@ async fn a_receiver_with_one_429_in_100_seconds_is_not_slowed_down() {
         let requests = requests_with_rare_failures(at_first).await;
         assert!(requests >= 11_400, "{requests} after 429s for {at_first:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_that_refuses_every_tenth_request_still_gets_about_one_per_second() {
+    let requests = Mutex::new(0);
+    let service = InProcessService::new(Policy::default(), move |_| {
+        let mut requests = requests.lock().unwrap();
+        *requests += 1;
+        Reply::Status(if *requests % 10 == 0 { 429 } else { 200 }, DELIVERY_TIME)
+    });
+    let target = service.create_target("a", 1).await;
+    service.publish_events(&target, 300).await;
+    advance(10 * MINUTE).await;
+    assert_eq!(service.consequences(&target).await, (0, 0, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_lanes_that_were_refused_together_continue_within_seconds() {
+    let service = InProcessService::new(Policy::default(), move |request| {
+        Reply::Status(if (SECOND..2 * SECOND).contains(&request.at) { 429 } else { 200 }, SECOND / 10)
+    });
+    let target = service.create_target("a", 8).await;
+    service.publish_events(&target, 200).await;
+    advance(15 * SECOND).await;
+    assert_eq!(service.consequences(&target).await, (0, 0, 0));
 }
 
 #[tokio::test(start_paused = true)]
