@@ -295,7 +295,7 @@ impl Model {
         let is_second = previous_ms.is_some_and(|previous_ms| now_ms - previous_ms < 60_000);
         let is_right = match (before, after) {
             (None, Some(_)) => previous_ms.is_some(),
-            (Some(before), Some(after)) => after >= before || is_429 && [before / 2, 60].contains(&after),
+            (Some(before), Some(after)) => after >= before || is_429 && after == (before / 2).max(1),
             (Some(_), None) => !(is_enabled && health.has_just_failed),
             (None, None) => !(is_enabled && is_second && on_schedule),
         };

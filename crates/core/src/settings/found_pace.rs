@@ -10,19 +10,22 @@
 //!
 //! 1. It starts at one request per second, and doubles like a gentle start.
 //! 2. A refusal halves it, and the refused pace is remembered. One that follows a minute of sending does not: a receiver that
-//!    answers 429 now and then, whatever it gets, would be slowed down to nothing. For the same reason, the pace goes below one request
-//!    per second only if the previous refusal outlasted its first short wait.
+//!    answers 429 now and then, whatever it gets, would be slowed down to nothing.
 //! 3. From there, each step goes half of the way back. A step lasts longer with each halving, up to [`STEP_MS_MAX`].
 //! 4. If the refused pace lasts a whole step, the limit has changed, and the pace doubles again.
 //!
 //! It ends at full speed, but not before a minute of sending without a 429: a limit of thousands per minute lets the whole curve
 //! pass. It also ends with another URL or rate, and after [`IDLE_MS_MAX`] without events. A chat service's 429s set no pace.
 //!
-//! Rejected: beginning at the first 429. It halves the speed of a receiver with one 429 in 100 seconds.
+//! Rejected:
+//!
+//! - Beginning at the first 429. It halves the speed of a receiver with one 429 in 100 seconds.
+//! - Keeping one request per second while refusals are short. That spares a receiver that answers 429 at random, but endpoints
+//!   that share a host then keep it so full that others use up their attempts.
 
 use std::time::Duration;
 
-use super::pace::{PAUSE_MS, Pace, Ramp, RampReason, steady_ms};
+use super::pace::{Pace, Ramp, RampReason, steady_ms};
 use super::policy::Policy;
 
 /// The longest period of a limit that is found without `Retry-After`.
@@ -84,11 +87,10 @@ impl Throttling {
     #[must_use]
     pub fn record_429(mut self, pace: &mut Pace, begins_refusal: bool, pause_ms: u64, now_ms: u64) -> Self {
         if let Some(found) = pace.found() {
-            let lowest = if self.pause_ms < 2 * PAUSE_MS { Ramp::FIRST_PER_MINUTE } else { 1 };
-            if begins_refusal && self.is_recent(now_ms) && found.per_minute > lowest {
+            if begins_refusal && self.is_recent(now_ms) {
                 self.halvings += 1;
                 pace.ramp = Some(Ramp {
-                    per_minute: (found.per_minute / 2).max(lowest),
+                    per_minute: (found.per_minute / 2).max(1),
                     delivered: 0,
                     steady_until_ms: now_ms + pause_ms.min(STEP_MS_MAX) + self.step_ms(),
                     reason: RampReason::Throttled { refused_per_minute: found.per_minute },

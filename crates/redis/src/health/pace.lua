@@ -83,12 +83,11 @@ function Pace.record_429(endpoint, throttling, pause_ms, ends_retries)
   if Health.has_found_pace(health) then
     -- The prober must not wait behind the tokens of lanes that will be held.
     if begins_refusal then Health.return_tokens(endpoint) end
-    local refused = Health.per_minute(health)
-    local lowest = throttling.pause_ms < 2 * PAUSE_MS and FIRST_PER_MINUTE or 1
-    if begins_refusal and Pace.is_recent(throttling) and refused > lowest then
+    if begins_refusal and Pace.is_recent(throttling) then
       throttling.halvings = throttling.halvings + 1
+      local refused = Health.per_minute(health)
       local steady_ms = math.min(pause_ms, PACE_STEP_MS_MAX) + Pace.step_ms(throttling)
-      Pace.set_found(endpoint, math.max(math.floor(refused / 2), lowest), refused, now + steady_ms)
+      Pace.set_found(endpoint, math.max(math.floor(refused / 2), 1), refused, now + steady_ms)
     end
     Health.save(endpoint)
   elseif Pace.is_within(throttling, math.max(THROTTLING_WINDOW_MS, throttling.pause_ms + AFTER_PAUSE_MS)) then

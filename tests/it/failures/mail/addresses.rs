@@ -108,8 +108,10 @@ async fn a_link_that_cannot_be_sent_shows_in_the_status_and_raises_no_alert() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn added_addresses_are_encrypted_follow_a_new_key_and_are_erased_with_their_workspace() {
-    let service = start(&[("RECADERO_ENCRYPTION_KEYS", &format!("{OLD_KEY},{NEW_KEY}"))]).await;
+    let mut service = start(&[("RECADERO_ENCRYPTION_KEYS", &format!("{OLD_KEY},{NEW_KEY}"))]).await;
     add(&service, "ana@acme.test").await;
+    // A process that encrypts with the old key would register it again.
+    assert_eq!(service.process.term(TIMEOUT).await, 0);
     let keys: Vec<String> = redis::from_redis_value(service.redis.cli(&["KEYS", "*buy-now"]).await).unwrap();
     let key = keys.iter().find(|key| key.ends_with(":workspace:buy-now")).unwrap_or_else(|| panic!("{keys:?}"));
     let stored = async || {

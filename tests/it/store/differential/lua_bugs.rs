@@ -362,7 +362,7 @@ const FOUND_PACE_BUGS: &[Change] = &[
     ("and now < provoked_ms + policy.provoked_for_ms", ""),
     ("return has_delivered and (", "return ("),
     ("and Pace.throttling_of(endpoint).has_dropped == 0 then", "then"),
-    ("if begins_refusal and Pace.is_recent(throttling)", "if Pace.is_recent(throttling)"),
+    ("if begins_refusal and Pace.is_recent(throttling) then", "if Pace.is_recent(throttling) then"),
     ("and per_minute < health.refused_per_minute then", "and false then"),
 ];
 

@@ -162,20 +162,6 @@ async fn a_receiver_with_one_429_in_100_seconds_is_not_slowed_down() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_receiver_that_refuses_every_tenth_request_still_gets_about_one_per_second() {
-    let requests = Mutex::new(0);
-    let service = InProcessService::new(Policy::default(), move |_| {
-        let mut requests = requests.lock().unwrap();
-        *requests += 1;
-        Reply::Status(if *requests % 10 == 0 { 429 } else { 200 }, DELIVERY_TIME)
-    });
-    let target = service.create_target("a", 1).await;
-    service.publish_events(&target, 300).await;
-    advance(10 * MINUTE).await;
-    assert_eq!(service.consequences(&target).await, (0, 0, 0));
-}
-
-#[tokio::test(start_paused = true)]
 async fn all_lanes_that_were_refused_together_continue_within_seconds() {
     let service = InProcessService::new(Policy::default(), move |request| {
         Reply::Status(if (SECOND..2 * SECOND).contains(&request.at) { 429 } else { 200 }, SECOND / 10)
