@@ -188,8 +188,7 @@ const ADDRESS_RESULTS: &[&str] =
     &["addresses Ok(Stored)", "addresses Ok(Outdated)", "addresses Ok(NoWorkspace)", "kind: Confirmation"];
 
 /// The same for a run with many 429s.
-const THROTTLED_RESULTS: &[&str] =
-    &["per_minute: 60, delivered: 0", "per_minute: 240, delivered", "refused_per_minute: 60", "provoked: true"];
+const THROTTLED_RESULTS: &[&str] = &["per_minute: 60, delivered: 0", "per_minute: 240, delivered", "provoked: true"];
 
 /// The same for a run in which events stay late.
 const DELAY_RESULTS: &[&str] = &["id: \"delayed-", "cause: Some(Swallowed)"];

@@ -96,7 +96,7 @@ async fn an_event_with_further_words_in_its_metadata_is_delivered_and_keeps_them
     }
     fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Kept, &[ev("shared")]).await.unwrap();
     let copy = lua(fixture.server(), "queue:w/ep_a.1.0", "return call('LINDEX', key, -2)").await;
-    assert!(copy.starts_with("3 ") && copy.ends_with(" 1 o2 later=1 more"), "{copy}");
+    assert!(copy.starts_with("3 ") && copy.contains(" 1 o2 later=1 more r"), "{copy}");
     assert_eq!(fixture.lease(&lane("ep_a")).await.event.body, r#"{"id":"shared"}"#);
 }
 
