@@ -27,7 +27,7 @@ use recadero_core::events::trace::Traceparent;
 use recadero_core::ids::{EventId, EventType, WorkspaceId};
 use recadero_core::json::{self, Field};
 use recadero_core::messaging::publisher::OutgoingMessage;
-use recadero_core::parsing::input::file;
+use recadero_core::parsing::input::{file, typed};
 use serde::Serialize;
 use utoipa::ToSchema;
 use uuid::Uuid;
@@ -115,10 +115,12 @@ pub async fn publish(
     request: Request,
 ) -> Result<(StatusCode, Json<PublishedEvent>), Problem> {
     // Other parameters are ignored, even if they are repeated.
-    let names_contact = request.uri().query().is_some_and(|query| query.to_ascii_lowercase().contains("contact_id"));
-    let params = if names_contact { params? } else { Params::default() };
+    let mut parameters = url::form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes());
+    let untrimmed = parameters.find(|(name, _)| typed::clean(name).eq_ignore_ascii_case("contact_id"));
+    let contact_bytes = untrimmed.map(|(_, value)| value.len());
+    let params = if contact_bytes.is_some() { params? } else { Params::default() };
     let contact = params.get("contact_id");
-    if contact.is_some_and(|contact| contact.len() > CONTACT_BYTES_MAX) {
+    if contact_bytes.is_some_and(|bytes| bytes > CONTACT_BYTES_MAX) {
         let sentence = format!("must have at most {CONTACT_BYTES_MAX} bytes");
         return Err(Problem::with_field(Code::InvalidQuery, "contact_id", sentence));
     }
