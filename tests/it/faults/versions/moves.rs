@@ -1,6 +1,4 @@
-//! A backlog in several lane generations passes between two releases. Those before 0.6.0 move no events.
-
-use std::process::Command;
+//! A backlog in several lane generations passes between two releases.
 
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::telemetry::Telemetry;
@@ -25,7 +23,8 @@ use crate::store::backends::redis_options;
 /// The events for each of the two numbers of lanes.
 const EVENTS: usize = 300;
 
-/// A disabled endpoint to which the previous release has appended events, first for one lane and then for eight.
+/// A disabled endpoint to which the previous release has appended events, first for one lane and then for eight. No
+/// deliverer runs, so none has moved.
 struct TwoGenerations {
     redis: Redis,
     _rabbit: Rabbit,
@@ -42,7 +41,9 @@ impl TwoGenerations {
         let receiver = Receiver::start(|_| Response::ok().after(ms(5))).await;
         let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
         let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_GENTLE_ENABLE", "false");
-        let old = Process::serve_with_program(&program, &installation.variables()).await;
+        let mut variables = installation.variables();
+        variables.push(("RECADERO_ROLES", "api,router"));
+        let old = Process::serve_with_program(&program, &variables).await;
         set_plan(&old, "w0").await;
         let endpoint = create_endpoint(&old, "w0", &format!("{}/w0", receiver.url()), 1).await;
         let path = format!("/v1/workspaces/w0/endpoints/{endpoint}");
@@ -89,12 +90,9 @@ async fn the_previous_release_delivers_a_half_moved_backlog_in_order() {
     // The previous release must not resize the lanes that have the moved events.
     let path = format!("/v1/workspaces/w0/endpoints/{endpoint}");
     assert_eq!(backlog.old.api("PATCH", &path, Some(&json!({"lanes": 3}))).await.0, 200);
-    backlog.assert_delivered_in_order_by(&backlog.old).await;
-    let version = Command::new(binary("RECADERO_TEST_OLD").unwrap()).arg("--version").output().unwrap().stdout;
-    let finishes_the_move = version.as_slice() >= b"recadero 0.6".as_slice();
-    if !finishes_the_move {
-        assert!((EVENTS / 2..EVENTS).contains(&backlog.events_in_one_order()));
-    }
+    let program = binary("RECADERO_TEST_OLD").unwrap();
+    let deliverer = Process::serve_with_program(&program, &backlog.installation.variables()).await;
+    backlog.assert_delivered_in_order_by(&deliverer).await;
 }
 
 #[ignore = "needs the binary of the previous release: run tests/tools/upgrade"]
