@@ -3,6 +3,7 @@
 //! Scripts only store the routing of a workspace, as JSON. It is read and changed here, and the script that writes it
 //! checks that it has not changed in the meantime.
 
+mod deletion;
 mod enabling;
 pub(crate) mod erasure;
 pub(crate) mod routing_text;
@@ -30,8 +31,8 @@ use redis::Value;
 
 use self::routing_text::{RoutingText, added_route, with_added_routes};
 use self::scripts::{
-    Delete, Disable, HandOver, HandoverCode, PutCode, PutEndpoint, PutWorkspace, ReadRouting, RecordTest, Resend,
-    Restore, RevokeTokens, RoutingChange, RoutingReply, SwitchCode, UnblockLane,
+    Disable, HandOver, HandoverCode, PutCode, PutEndpoint, PutWorkspace, ReadRouting, RecordTest, Resend, Restore,
+    RevokeTokens, RoutingChange, RoutingReply, SwitchCode, UnblockLane,
 };
 use crate::RedisStore;
 use crate::append::read_routing;
@@ -183,13 +184,6 @@ struct RoutingToChange {
     routing: Routing,
     stored: String,
     next_version: u64,
-}
-
-/// The result of deleting an endpoint or a workspace.
-struct Deletion {
-    routes: Vec<Route>,
-    /// The number of dropped events. `None` if there was nothing to delete.
-    dropped: Option<u64>,
 }
 
 /// The methods that begin with `try_` return `None` if what they have read has changed before they write.
@@ -376,51 +370,6 @@ impl RedisStore {
         command.arg(self.keys.configs(self.partition(workspace), workspace)).arg(endpoint.as_str());
         let stored = self.connections.send(&command).await?;
         (stored != Value::Nil).then(|| bytes(stored)).transpose()
-    }
-
-    /// Deletes an endpoint, or a workspace with all of its endpoints. Returns the number of dropped events.
-    async fn delete(
-        &self,
-        operation: StoreOperation,
-        workspace: &WorkspaceId,
-        endpoint: Option<&EndpointId>,
-    ) -> Result<Option<u64>> {
-        let delete = |store: Self| async move {
-            if endpoint.is_none() {
-                store.cut_unused_journal(workspace).await?;
-            }
-            store.writers.change(workspace, || store.try_delete(workspace, endpoint)).await
-        };
-        let deletion = self.change(operation, self.partition(workspace), delete).await?;
-        for route in &deletion.routes {
-            self.purge(workspace, &route.endpoint).await?;
-        }
-        Ok(deletion.dropped)
-    }
-
-    async fn try_delete(&self, workspace: &WorkspaceId, endpoint: Option<&EndpointId>) -> Result<Option<Deletion>> {
-        const NOTHING: Deletion = Deletion { routes: Vec::new(), dropped: None };
-        let RoutingToChange { mut routing, stored, next_version } = self.routing_to_change(workspace).await?;
-        let read_version = routing.version;
-        let is_deleted = |route: &Route| endpoint.is_none_or(|endpoint| route.endpoint == *endpoint);
-        let routes: Vec<Route> = routing.routes.extract_if(.., |route| is_deleted(route)).collect();
-        routing.version = next_version;
-        if endpoint.is_none() {
-            routing.plan = None;
-        } else if routes.is_empty() {
-            return Ok(Some(NOTHING));
-        }
-        let mut frame = self.frame();
-        frame.add_workspace(workspace);
-        routes.iter().for_each(|route| frame.add_endpoint(workspace, &route.endpoint));
-        let delete =
-            Delete { routing: routing_change(read_version, &routing, &stored), deletes_workspace: endpoint.is_none() };
-        let reply = self.connections.run(&self.frame_call(&frame.sorted(), &delete)).await?;
-        Ok(match reply.dropped {
-            _ if reply.has_routing_changed => None,
-            None => Some(NOTHING),
-            dropped => Some(Deletion { routes, dropped }),
-        })
     }
 }
 

@@ -100,3 +100,21 @@ async fn an_event_can_be_appended_to_any_number_of_lanes() {
     assert_eq!(fixture.store.enable_fully(&ws("w"), &ep("ep_a"), false).await.expect("enable"), Some(0));
     assert_eq!(fixture.store.delete_workspace(&ws("w")).await.expect("delete"), Some(u64::from(LANES)));
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_workspace_with_many_lanes_is_deleted_whole_and_in_steps() {
+    const ENDPOINTS: u64 = 100;
+    let fixture = StoreFixture::open(&open_redis).await;
+    for number in 0..ENDPOINTS {
+        fixture.create_endpoint(&format!("ep_{number}"), 64).await;
+    }
+    fixture.publish(&["a", "b"]).await;
+    let version = async || fixture.store.routing(&ws("w")).await.expect("routing").version;
+    let before = version().await;
+    assert_eq!(fixture.store.delete_workspace(&ws("w")).await.expect("delete"), Some(2 * ENDPOINTS));
+    assert!(version().await - before >= 4, "each step raises the version of the routing");
+    assert_eq!(fixture.store.endpoints(&ws("w")).await.expect("endpoints"), []);
+    assert_eq!(fixture.partition_stats().await.backlog_events, 0);
+    assert_eq!(fixture.store.delete_workspace(&ws("w")).await.expect("delete"), None);
+}

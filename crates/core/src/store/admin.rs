@@ -35,7 +35,7 @@ pub trait AdminStore: Send + Sync {
     ) -> Result<bool>;
 
     /// Deletes a workspace with its endpoints and their events. Returns the number of events that were dropped, or
-    /// `None` if the workspace does not exist.
+    /// `None` if the workspace does not exist. If it fails, some of the endpoints may be deleted, and it can be repeated.
     ///
     /// The routing version increases and is never reused. Event ids that were seen are still remembered. The
     /// workspace's tokens are revoked as by [`AdminStore::revoke_tokens`].

@@ -11,7 +11,7 @@
 --@constants PEOPLE_CHANNELS RECIPIENTS_PREFIX ERASED_WORKSPACE
 local workspace = workspaces[1]
 if not is_routing_unchanged(workspace.key, args.routing) then return delete_reply{has_routing_changed = true} end
-if args.deletes_workspace then
+if args.is_of_workspace then
   if not call('ZSCORE', workspace.partition.workspaces, workspace_id(workspace)) then return delete_reply{} end
 elseif not exists(endpoints[1]) then
   return delete_reply{}

@@ -57,6 +57,8 @@ declare_scripts! {
     /// Deletes the endpoints of the frame.
     Delete = "delete" {
         routing: RoutingChange,
+        /// Whether this is a step of a workspace's deletion, and whether it is the last one.
+        is_of_workspace: bool,
         deletes_workspace: bool,
     } -> DeleteReply;
 
