@@ -8,6 +8,7 @@ import json
 import os
 import random
 import re
+import socket
 import socketserver
 import subprocess
 import sys
@@ -36,7 +37,10 @@ ANSWERS: dict[tuple[str, int], list[float]] = defaultdict(list)
 
 
 class Receiver(socketserver.StreamRequestHandler):
-    """Accepts every request, and counts them by the path. It takes SLOW_SECONDS for the workspace `slow`."""
+    """Accepts every request, and counts them by the path. It takes SLOW_SECONDS for the workspace `slow`.
+
+    The path `/down` gets the status 500.
+    """
 
     counts: dict[bytes, int] = defaultdict(int)  # noqa: RUF012
     # When each event arrived whose id begins with `timed-`.
@@ -54,7 +58,8 @@ class Receiver(socketserver.StreamRequestHandler):
             self.counts[path] += 1
             if path == b"/slow":
                 time.sleep(SLOW_SECONDS)
-            self.wfile.write(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")
+            status = b"500 Internal Server Error" if path == b"/down" else b"200 OK"
+            self.wfile.write(b"HTTP/1.1 " + status + b"\r\ncontent-length: 0\r\n\r\n")
 
 
 def request(method: str, path: str, body: object = None, kind: str = "") -> Any:
@@ -80,6 +85,13 @@ def redis_seconds() -> float:
     return sum(map(float, re.findall(r"used_cpu_(?:sys|user)_main_thread:(\S+)", redis("INFO", "cpu"))))
 
 
+def slow_scripts() -> list[tuple[str, float]]:
+    """The names and milliseconds of the scripts in Redis's slow log."""
+    names = dict(line.split() for line in subprocess.check_output([BINARY, "scripts"], text=True).splitlines())
+    calls = re.findall(r"(\d+)\nEVALSHA\n(\w+)", redis("SLOWLOG", "GET", "-1"))
+    return [(names[digest], int(micros) / 1000) for micros, digest in calls]
+
+
 def until(what: str, condition: Callable[[], bool]) -> None:
     deadline = time.monotonic() + WAIT_SECONDS_MAX
     while not condition():
@@ -89,7 +101,8 @@ def until(what: str, condition: Callable[[], bool]) -> None:
 
 
 @contextmanager
-def service(roles: str, binary: str = BINARY) -> Iterator[None]:
+def service(roles: str, binary: str = BINARY) -> Iterator[int]:
+    """Yields the id of the process."""
     port = free_port()
     env = {**os.environ, "RECADERO_HTTP_ADDR": f"127.0.0.1:{port}", "RECADERO_OPS_ADDR": f"127.0.0.1:{free_port()}"}
     with subprocess.Popen([binary, "serve", "--roles", roles, "--log", "error"], env=env) as process:
@@ -100,7 +113,7 @@ def service(roles: str, binary: str = BINARY) -> Iterator[None]:
                 time.sleep(0.1)
             if "api" in roles:
                 PORTS.append(port)
-            yield
+            yield process.pid
         finally:
             if port in PORTS:
                 PORTS.remove(port)
@@ -117,19 +130,27 @@ def waiting(endpoint: str) -> int:
     return int(request("GET", endpoint)["backlog"]["events"])
 
 
-def send(workspace: str, count: int, prefix: str = "evt") -> str:
+def send(workspace: str, count: int, prefix: str = "evt", event_type: str = "contact.updated") -> str:
     """Publishes events to RabbitMQ. Returns the id of the last one."""
+    return send_each([workspace] * count, prefix, event_type)
+
+
+def send_each(workspaces: list[str], prefix: str = "evt", event_type: str = "contact.updated") -> str:
+    """Publishes one event for each of the workspaces. Returns the id of the last one."""
     pika = importlib.import_module("pika")
-    properties = pika.BasicProperties(content_type="application/json", headers={"workspace_id": workspace})
     event_id = ""
     with pika.BlockingConnection(pika.URLParameters(os.environ["RECADERO_AMQP_URL"])) as connection:
         channel = connection.channel()
-        for number in itertools.islice(NUMBERS, count):
-            event_id = f"{prefix}-{number}"
+        for position, workspace in enumerate(workspaces, 1):
+            if position == len(workspaces):
+                # RabbitMQ can lose the last messages of a channel that closes before they are confirmed.
+                channel.confirm_delivery()
+            properties = pika.BasicProperties(content_type="application/json", headers={"workspace_id": workspace})
+            event_id = f"{prefix}-{next(NUMBERS)}"
             contact = {"id": random.randrange(CONTACTS)}
-            event = {"event_type": "contact.updated", "event_id": event_id, "contact": contact}
+            event = {"event_type": event_type, "event_id": event_id, "contact": contact}
             body = json.dumps({**event, "note": random.randbytes(150).hex() * 4})[: EVENT_BYTES - 2] + '"}'
-            channel.basic_publish("recadero.events", "contact.updated", body, properties)
+            channel.basic_publish("recadero.events", event_type, body, properties)
     return event_id
 
 
@@ -169,6 +190,8 @@ def arguments_with_servers(parser: argparse.ArgumentParser) -> argparse.Namespac
 def start_receiver() -> int:
     """Returns its port."""
     receiver = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Receiver)
+    # By default, only five connections can wait to be accepted.
+    receiver.socket.listen(socket.SOMAXCONN)
     receiver.daemon_threads = True
     threading.Thread(target=receiver.serve_forever, daemon=True).start()
     return receiver.server_address[1]
