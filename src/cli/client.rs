@@ -242,7 +242,8 @@ pub fn encoded(text: &str) -> String {
 /// Adds the parameters that have a value to a path.
 pub fn with_query(path: &str, parameters: &[(&str, Option<String>)]) -> String {
     let pairs = parameters.iter().filter_map(|(name, value)| Some(format!("{name}={}", encoded(value.as_ref()?))));
-    format!("{path}?{}", pairs.collect::<Vec<_>>().join("&"))
+    let separator = if path.contains('?') { '&' } else { '?' };
+    format!("{path}{separator}{}", pairs.collect::<Vec<_>>().join("&"))
 }
 
 /// An object of a response. It keeps the text of its fields, because a [`Value`] would change the numbers of a payload.

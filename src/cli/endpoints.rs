@@ -35,8 +35,8 @@ use crate::input;
 use crate::input::flags::{self, ApiToken, Trimmed};
 use crate::input::yaml::Document;
 
-/// The maximum size of a file.
-const FILE_BYTES_MAX: u64 = 1 << 30;
+/// The maximum size of a file. The command needs several times as much memory.
+const FILE_BYTES_MAX: u64 = 128 << 20;
 
 /// The maximum number of mistakes that are printed.
 const FAULTS_SHOWN_MAX: usize = 50;

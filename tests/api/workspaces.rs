@@ -19,6 +19,7 @@ promises! {
     concurrent_patches_of_different_fields_all_take_effect,
     a_deletion_answers_204_if_the_client_prefers_a_minimal_response,
     workspaces_are_listed_in_pages_and_found_by_name,
+    a_list_has_the_named_workspaces_with_all_their_endpoints_or_none,
     the_quota_shows_failures_by_endpoint,
     built_in_event_types_have_names_and_samples_and_precede_custom_ones,
     without_an_entitled_plan_endpoints_can_only_be_read_and_deleted,
@@ -164,11 +165,37 @@ async fn workspaces_are_listed_in_pages_and_found_by_name(kind: StoreKind) {
         ("limit=", "limit"),
         ("cursor=%21", "cursor"),
         ("page=2", "page"),
+        ("ids=", "ids"),
+        ("ids=a,,b", "ids"),
+        ("include=events", "include"),
         ("limit=1&limit=2", "limit"),
     ] {
         let problem = service.get(&format!("/v1/workspaces?{query}")).await.problem();
         assert!(problem.starts_with(&format!("422 invalid_query {field}: ")), "{problem}");
     }
+}
+
+async fn a_list_has_the_named_workspaces_with_all_their_endpoints_or_none(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    for (name, endpoints) in [("a", 2), ("b", 499), ("c%2B1", 3), ("d", 0), ("unnamed", 1)] {
+        service.put(&format!("/v1/workspaces/{name}"), r#"{"plan":"advanced"}"#).await;
+        for number in 0..endpoints {
+            let endpoint = json!({"url": format!("https://r.example/secret-{number}"), "events": ["*"]});
+            let created = service.post(&format!("/v1/workspaces/{name}/endpoints"), &endpoint.to_string()).await;
+            assert_eq!(created.status, 201);
+        }
+    }
+    let path = "/v1/workspaces?ids=d,c%2B1,unknown,b,a,a&include=endpoints";
+    let listed = service.get(path).await.body["data"].take();
+    let summary = |it: &Value| json!([it["id"], it["endpoints"].as_array().map(Vec::len)]);
+    let summaries: Value = listed.as_array().unwrap().iter().map(summary).collect();
+    assert_eq!(summaries, json!([["a", 2], ["b", null], ["c+1", 3], ["d", 0]]));
+    assert_eq!(listed[2]["endpoints"], service.get("/v1/workspaces/c%2B1/endpoints").await.body["data"]);
+    assert_eq!(service.get("/v1/workspaces?ids=a").await.body["data"][0].get("endpoints"), None);
+
+    let staff = service.post("/v1/staff-tokens", r#"{"name":"Support"}"#).await.body["token"].take();
+    let masked = service.send_as(staff.as_str().unwrap(), "GET", path, "").await.body.to_string();
+    assert!(masked.contains("r.example") && !masked.contains("secret-"), "{masked}");
 }
 
 async fn the_quota_shows_failures_by_endpoint(kind: StoreKind) {

@@ -67,7 +67,7 @@ fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Service>> {
     OpenApiRouter::new()
         .routes(routes!(event_types::list))
         .routes(routes!(audit_log::list))
-        .routes(routes!(workspaces::list))
+        .routes(routes!(workspace::list::list))
         .routes(routes!(workspaces::put, workspaces::get, workspaces::patch, workspaces::delete))
         .routes(routes!(workspaces::quota))
         .routes(routes!(notices::list))

@@ -2,6 +2,7 @@
 
 pub mod audit_log;
 pub mod erasure;
+pub(crate) mod list;
 pub mod notice_addresses;
 pub mod notices;
 pub(crate) mod workspaces;

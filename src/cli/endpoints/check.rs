@@ -9,7 +9,7 @@ use recadero_api::request::body::BODY_BYTES_MAX;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::client::WORKSPACES_AT_ONCE;
+use super::client::{REQUESTS_AT_ONCE, parts_of};
 use super::file::{Fault, File, Workspace};
 use super::plan::{PlannedStep, ignored_statuses, plan};
 use super::progress::Progress;
@@ -34,19 +34,22 @@ struct OfWorkspace {
 /// Checks a file, and prints warnings.
 pub async fn check(client: &Client, file: &File, moves_credentials: bool) -> anyhow::Result<Checked> {
     let restores_ids = restores_ids(client, file).await?;
-    let checks = stream::iter(&file.workspaces)
-        .map(|workspace| check_workspace(client, workspace, restores_ids, moves_credentials));
-    let mut checks = checks.buffered(WORKSPACES_AT_ONCE).enumerate();
+    let checks = stream::iter(parts_of(&file.workspaces))
+        .map(|workspaces| check_part(client, workspaces, restores_ids, moves_credentials));
+    let mut checks = checks.buffered(REQUESTS_AT_ONCE);
     let mut all = Checked::default();
     let mut former_ids = 0;
     let mut progress = Progress::new("checked", file.workspaces.len());
-    while let Some((index, result)) = checks.next().await {
-        let result = result?;
-        result.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-        former_ids += result.checked.steps.iter().filter_map(|step| former_id(&file.workspaces[index], step)).count();
-        all.steps.extend(result.checked.steps);
-        all.faults.extend(result.checked.faults.into_iter().map(|fault| fault.inside(&format!("workspaces[{index}]"))));
-        progress.add();
+    let mut workspaces = file.workspaces.iter().enumerate();
+    while let Some(results) = checks.next().await {
+        for (result, (index, desired)) in results?.into_iter().zip(&mut workspaces) {
+            let Checked { steps, faults } = result.checked;
+            result.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+            former_ids += steps.iter().filter_map(|step| former_id(desired, step)).count();
+            all.steps.extend(steps);
+            all.faults.extend(faults.into_iter().map(|fault| fault.inside(&format!("workspaces[{index}]"))));
+            progress.add(1);
+        }
     }
     if restores_ids {
         all.faults.extend(repeated_ids(file));
@@ -107,21 +110,38 @@ fn repeated_ids(file: &File) -> Vec<Fault> {
     faults
 }
 
+/// Returns a result for each of the workspaces.
+async fn check_part(
+    client: &Client,
+    workspaces: &[Workspace],
+    restores_ids: bool,
+    moves_credentials: bool,
+) -> anyhow::Result<Vec<OfWorkspace>> {
+    let ids: Vec<_> = workspaces.iter().map(|workspace| workspace.id.as_str()).collect();
+    let existing = client.workspaces_among(&ids, false).await?;
+    let mut results = Vec::with_capacity(workspaces.len());
+    for desired in workspaces {
+        let current = existing.iter().find(|current| current.id == desired.id);
+        results.push(check_workspace(client, desired, current, restores_ids, moves_credentials).await?);
+    }
+    Ok(results)
+}
+
 async fn check_workspace(
     client: &Client,
     desired: &Workspace,
+    current: Option<&Workspace>,
     restores_ids: bool,
     moves_credentials: bool,
 ) -> anyhow::Result<OfWorkspace> {
-    let current = client.workspace(&desired.id).await?;
-    let (mut steps, faults) = plan(desired, current.as_ref());
+    let (mut steps, faults) = plan(desired, current);
     if restores_ids {
         add_former_ids(desired, &mut steps);
     }
     if moves_credentials {
         confirm_moves(&mut steps);
     }
-    let warnings = ignored_statuses(desired, current.as_ref());
+    let warnings = ignored_statuses(desired, current);
     let mut result = OfWorkspace { checked: Checked { steps: Vec::new(), faults }, warnings };
     let mut verdicts = verdicts(client, &desired.id, &steps).await?.into_iter();
     for step in steps {

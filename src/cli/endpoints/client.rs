@@ -1,17 +1,32 @@
 //! Reads workspaces and endpoints from the API, as the file has them.
 
+use std::slice::Chunks;
+
 use anyhow::{Context, bail};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
 
-use super::file::{Endpoint, Workspace};
+use super::file::Workspace;
 use super::progress::Progress;
 use super::response;
-use crate::cli::client::{Client, OTHER_RELEASE, PAGE_SIZE, Refusal};
+use crate::cli::client::{Client, OTHER_RELEASE, PAGE_SIZE, Refusal, with_query};
 
-/// The number of workspaces that are read at the same time.
-pub const WORKSPACES_AT_ONCE: usize = 8;
+/// The number of requests at the same time.
+pub const REQUESTS_AT_ONCE: usize = 8;
+
+/// The number of workspaces in one request. With the longest ids, its URL still passes a proxy that allows 8 KiB.
+const WORKSPACES_PER_REQUEST: usize = 50;
+
+/// Divides workspaces among requests. A few large workspaces are read at the same time too.
+pub fn parts_of<T>(workspaces: &[T]) -> Chunks<'_, T> {
+    workspaces.chunks((workspaces.len() / REQUESTS_AT_ONCE).clamp(1, WORKSPACES_PER_REQUEST))
+}
+
+/// The list of these workspaces with their endpoints.
+pub fn path_of_workspaces(ids: &[&str]) -> String {
+    with_query("/v1/workspaces", &[("ids", Some(ids.join(","))), ("include", Some("endpoints".to_owned()))])
+}
 
 impl Client {
     /// Sends a request, and returns the body of the response, or `null`. Every status other than 2xx is an error.
@@ -36,30 +51,49 @@ impl Client {
         }
     }
 
-    /// Fetches a workspace with its endpoints. `None` if it was never set up and has no endpoints.
-    pub async fn workspace(&self, id: &str) -> anyhow::Result<Option<Workspace>> {
-        let path = format!("/v1/workspaces/{id}");
-        let Some(response) = self.request_optional(Method::GET, &path, None).await? else { return Ok(None) };
-        self.with_endpoints(response, false).await.map(Some)
+    /// Fetches those of these workspaces that were set up or have endpoints, with their endpoints.
+    pub async fn workspaces_among(&self, ids: &[&str], with_secrets: bool) -> anyhow::Result<Vec<Workspace>> {
+        let responses = match ids {
+            // The token of a workspace cannot read the list.
+            [id] => Vec::from_iter(self.request_optional(Method::GET, &format!("/v1/workspaces/{id}"), None).await?),
+            _ => self.list(&path_of_workspaces(ids)).await?,
+        };
+        let mut workspaces = Vec::with_capacity(responses.len());
+        for response in responses {
+            workspaces.push(self.with_endpoints(response, with_secrets).await?);
+        }
+        Ok(workspaces)
     }
 
     /// Fetches all workspaces with their endpoints.
     pub async fn workspaces(&self, with_secrets: bool) -> anyhow::Result<Vec<Workspace>> {
-        let workspaces = self.list("/v1/workspaces").await?;
-        let mut progress = Progress::new("read", workspaces.len());
-        let complete = stream::iter(workspaces).map(|workspace| self.with_endpoints(workspace, with_secrets));
-        complete.buffered(WORKSPACES_AT_ONCE).inspect(|_| progress.add()).try_collect().await
+        let ids = self.workspace_ids().await?;
+        let ids: Vec<_> = ids.iter().map(String::as_str).collect();
+        let mut progress = Progress::new("read", ids.len());
+        let parts = stream::iter(parts_of(&ids)).map(|ids| self.workspaces_among(ids, with_secrets));
+        parts.buffered(REQUESTS_AT_ONCE).inspect_ok(|part| progress.add(part.len())).try_concat().await
     }
 
-    async fn with_endpoints(&self, workspace: Value, with_secrets: bool) -> anyhow::Result<Workspace> {
-        let mut workspace = response::workspace(workspace).context(OTHER_RELEASE)?;
+    pub async fn workspace_ids(&self) -> anyhow::Result<Vec<String>> {
+        Ok(self.all("/v1/workspaces").await?.iter().map(|workspace| workspace.text("id")).collect())
+    }
+
+    async fn with_endpoints(&self, mut response: Value, with_secrets: bool) -> anyhow::Result<Workspace> {
+        let included = response.as_object_mut().and_then(|fields| fields.remove("endpoints"));
+        let mut workspace = response::workspace(response).context(OTHER_RELEASE)?;
         let path = format!("/v1/workspaces/{}/endpoints", workspace.id);
-        let mut endpoints = self.list(&path).await?;
+        let mut responses = match included {
+            Some(Value::Array(responses)) => responses,
+            _ => self.list(&path).await?,
+        };
         if with_secrets {
-            endpoints = self.reveal_secrets(&path, &endpoints).await?;
+            responses = self.reveal_secrets(&path, &responses).await?;
         }
-        let endpoints: Result<Vec<Endpoint>, _> = endpoints.into_iter().map(response::endpoint).collect();
-        workspace.endpoints = Some(endpoints.context(OTHER_RELEASE)?);
+        let mut endpoints = Vec::with_capacity(responses.len());
+        for response in responses {
+            endpoints.push(response::endpoint(response).context(OTHER_RELEASE)?);
+        }
+        workspace.endpoints = Some(endpoints);
         Ok(workspace)
     }
 
@@ -77,9 +111,9 @@ impl Client {
     /// Fetches all pages of a list.
     async fn list(&self, path: &str) -> anyhow::Result<Vec<Value>> {
         let mut items = Vec::new();
-        let mut cursor = String::new();
+        let mut cursor = None;
         loop {
-            let page = format!("{path}?limit={PAGE_SIZE}&cursor={cursor}");
+            let page = with_query(path, &[("limit", Some(PAGE_SIZE.to_string())), ("cursor", cursor)]);
             let Value::Object(mut page) = self.request(Method::GET, &page, None).await? else {
                 bail!("GET {path}: the response is not a list");
             };
@@ -87,7 +121,7 @@ impl Client {
                 items.extend(data);
             }
             match page.remove("next_cursor") {
-                Some(Value::String(next)) => cursor = next,
+                Some(Value::String(next)) => cursor = Some(next),
                 _ => return Ok(items),
             }
         }

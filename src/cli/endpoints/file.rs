@@ -142,7 +142,7 @@ pub struct Workspace {
     #[serde(default, deserialize_with = "named", skip_serializing_if = "Option::is_none")]
     pub log_days: Option<Option<u16>>,
     /// All endpoints: others are listed, or pruned. Without this field, the endpoints do not change.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "without_spare_room", skip_serializing_if = "Option::is_none")]
     pub endpoints: Option<Vec<Endpoint>>,
 }
 
@@ -185,8 +185,8 @@ impl Workspace {
 /// The type of a setting in the file. A request describes a change and the file a state, so some types differ.
 #[rustfmt::skip]
 macro_rules! type_in_file {
-    (auth: $in_request:ty) => { Option<Auth> };
-    (client_certificate: $in_request:ty) => { Option<Certificate> };
+    (auth: $in_request:ty) => { Option<Box<Auth>> };
+    (client_certificate: $in_request:ty) => { Option<Box<Certificate>> };
     (rate: $in_request:ty) => { Option<Rate> };
     (batch: $in_request:ty) => { Option<Batch> };
     (recover: $in_request:ty) => { Option<bool> };
@@ -400,6 +400,13 @@ fn not_a_switch<'de, D: Deserializer<'de>>(deserializer: D) -> Result<(), D::Err
         Value::Null | Value::Object(_) => Ok(()),
         _ => Err(de::Error::custom("cannot be set; remove it, and write status: disabled for a disabled endpoint")),
     }
+}
+
+/// A new vector has room for four endpoints, and most workspaces have one.
+fn without_spare_room<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<Endpoint>>, D::Error> {
+    let mut endpoints = Option::<Vec<Endpoint>>::deserialize(deserializer)?;
+    endpoints.iter_mut().for_each(Vec::shrink_to_fit);
+    Ok(endpoints)
 }
 
 /// Treats a field without a value, such as `name:`, like a missing field.

@@ -6,7 +6,7 @@ use recadero_core::ids::WorkspaceId;
 use reqwest::StatusCode;
 use serde_json::Value;
 
-use super::client::WORKSPACES_AT_ONCE;
+use super::client::{REQUESTS_AT_ONCE, parts_of, path_of_workspaces};
 use super::progress::Progress;
 use crate::cli::client::{Api, Client, OTHER_RELEASE, Record, Refusal, with_query, workspace_path};
 use crate::cli::output::{self, first_of, text};
@@ -92,26 +92,34 @@ pub async fn select(client: &Client, workspace: Option<&WorkspaceId>, status: Op
         return Ok(found);
     }
     let is_wanted = |endpoint: &Record| status.is_none_or(|status| endpoint.text("status") == status);
-    let read = async |workspace: &WorkspaceId| {
-        let endpoints = client.all(&format!("{}/endpoints", workspace_path(workspace))).await?.into_iter();
-        let wanted = endpoints.filter(is_wanted).map(|endpoint| endpoint.with("workspace", workspace.as_str()));
-        anyhow::Ok(wanted.collect::<Vec<_>>())
-    };
     if let Some(workspace) = workspace {
-        let endpoints = read(workspace).await?;
+        let mut endpoints = endpoints_of(client, workspace, None).await?;
+        endpoints.retain(is_wanted);
         if endpoints.is_empty() {
             client.warn_if_unknown(workspace).await;
         }
         return Ok(Found { endpoints, is_incomplete: false });
     }
-    let workspaces = client.all("/v1/workspaces").await.map_err(suggest_workspace)?;
-    let workspaces: Vec<_> = workspaces.iter().map(|workspace| WorkspaceId::trusted(workspace.text("id"))).collect();
-    let mut progress = Progress::new("read", workspaces.len());
-    let mut results = stream::iter(&workspaces).map(read).buffered(WORKSPACES_AT_ONCE);
+    let ids = client.workspace_ids().await.map_err(suggest_workspace)?;
+    let ids: Vec<_> = ids.iter().map(String::as_str).collect();
+    let mut progress = Progress::new("read", ids.len());
+    let read = async |ids: &[&str]| (ids.len(), read_part(client, ids).await);
+    let mut parts = stream::iter(parts_of(&ids)).map(read).buffered(REQUESTS_AT_ONCE);
     let mut found = Found::default();
-    while let Some(result) = results.next().await {
-        progress.add();
-        match result {
+    while let Some((workspaces, part)) = parts.next().await {
+        let part = part?;
+        progress.add(workspaces);
+        found.endpoints.extend(part.endpoints.into_iter().filter(is_wanted));
+        found.is_incomplete |= part.is_incomplete;
+    }
+    Ok(found)
+}
+
+/// Reads the endpoints of some workspaces.
+async fn read_part(client: &Client, ids: &[&str]) -> anyhow::Result<Found> {
+    let mut found = Found::default();
+    for workspace in client.all(&path_of_workspaces(ids)).await? {
+        match endpoints_of(client, &WorkspaceId::trusted(workspace.text("id")), workspace.raw("endpoints")).await {
             Ok(endpoints) => found.endpoints.extend(endpoints),
             Err(error) if Refusal::has_status(&error, StatusCode::SERVICE_UNAVAILABLE) => {
                 eprintln!("warning: {error}");
@@ -121,6 +129,15 @@ pub async fn select(client: &Client, workspace: Option<&WorkspaceId>, status: Op
         }
     }
     Ok(found)
+}
+
+/// The endpoints of a workspace. They are fetched, unless the list of workspaces has `included` them.
+async fn endpoints_of(client: &Client, workspace: &WorkspaceId, included: Option<&str>) -> anyhow::Result<Vec<Record>> {
+    let endpoints: Vec<Record> = match included {
+        Some(json) => serde_json::from_str(json).context(OTHER_RELEASE)?,
+        None => client.all(&format!("{}/endpoints", workspace_path(workspace))).await?,
+    };
+    Ok(endpoints.into_iter().map(|endpoint| endpoint.with("workspace", workspace.as_str())).collect())
 }
 
 /// Reads all pages of `GET /v1/endpoints`.

@@ -264,7 +264,7 @@ fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<
         return Err(Fault::new("headers", format!("the headers of a new endpoint need values: {names}")));
     }
     let has_secret = |auth: &Auth| auth.password.is_some() || auth.client_secret.is_some();
-    if desired.auth.as_ref().is_some_and(|auth| !has_secret(auth)) {
+    if desired.auth.as_deref().is_some_and(|auth| !has_secret(auth)) {
         return Err(Fault::new("auth", "that of a new endpoint needs its password or client_secret"));
     }
     // Settings with their default values are left out.

@@ -22,9 +22,9 @@ impl Progress {
         Self { verb, total, done: 0, printed_at: clock.monotonic(), clock }
     }
 
-    /// Counts a workspace.
-    pub fn add(&mut self) {
-        self.done += 1;
+    /// Counts workspaces that are done.
+    pub fn add(&mut self, workspaces: usize) {
+        self.done += workspaces;
         let now = self.clock.monotonic();
         if self.total >= WORKSPACES_MIN && now - self.printed_at >= INTERVAL {
             self.printed_at = now;

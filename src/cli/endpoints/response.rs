@@ -20,7 +20,9 @@ pub fn body(json: &[u8]) -> Result<Value, Error> {
         return serde_json::from_slice(json);
     };
     let member = |name: &str, json: &str| match name {
-        "data" => serde_json::from_str::<Vec<&RawValue>>(json)?.iter().map(|it| body(it.get().as_bytes())).collect(),
+        "data" | "endpoints" if json.starts_with('[') => {
+            serde_json::from_str::<Vec<&RawValue>>(json)?.iter().map(|it| body(it.get().as_bytes())).collect()
+        }
         "conditions" => {
             let patterns: BTreeMap<String, PatternJson> = serde_json::from_str(json)?;
             Ok(patterns.into_iter().map(|(event_type, pattern)| (event_type, pattern.to_value())).collect())

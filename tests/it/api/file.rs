@@ -62,6 +62,30 @@ async fn applying_an_export_changes_nothing() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn many_workspaces_are_exported_listed_and_checked_without_a_request_for_each() {
+    const WORKSPACES: usize = 100;
+    const LONG_NUMBER: &str = "123456789012345678901";
+    let service = Service::start(&[]).await;
+    let pattern = format!(r#"{{"id":[{LONG_NUMBER}]}}"#);
+    let endpoint = json!({"url": "https://r.example/", "events": ["*"], "conditions": {"message.sent": pattern}});
+    let workspace = |number| json!({"id": format!("w+{number}"), "plan": "advanced", "endpoints": [endpoint]});
+    let file = json!({"workspaces": (0..WORKSPACES).map(workspace).collect::<Vec<_>>()}).to_string();
+    assert_eq!(apply(&service, &file, &[]).await.0, 0);
+
+    let url = service.process.http();
+    let variables = [("RECADERO_API_URL", url.as_str()), ("RECADERO_API_TOKEN", ADMIN_TOKEN)];
+    let (_, exported) = run(&["endpoints", "export"], &variables).await;
+    assert_eq!(exported.matches(LONG_NUMBER).count(), WORKSPACES, "{exported}");
+    assert_eq!(apply(&service, &exported, &[]).await, (0, "no changes\n".to_owned()));
+    let (_, listed) = run(&["endpoints", "list", "--json"], &variables).await;
+    assert_eq!(listed.matches(LONG_NUMBER).count(), WORKSPACES, "{listed}");
+    let metrics = service.process.metrics().await;
+    let is_read_of_one = |line: &str| line.contains(r#"method="GET",route="/v1/workspaces/{workspace}"#);
+    assert!(metrics.contains(r#"method="GET",route="/v1/workspaces""#) && !metrics.lines().any(is_read_of_one));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn every_response_with_an_endpoint_can_be_applied() {
     let service = Service::start(&[]).await;
     let endpoint = service.connect("acme", "https://r.example/").await;

@@ -14,7 +14,7 @@ use recadero_core::store::records::Endpoint;
 use super::Reported;
 use crate::{Problem, Service, UrlAccess};
 
-/// The number of partitions that are read at the same time.
+/// The number of calls to the store at the same time.
 const CONCURRENT_READS: usize = 8;
 
 /// The most endpoints that one call to the store names.
@@ -76,7 +76,7 @@ impl Service {
         self.with_reports(access, self.readable_endpoints(access, &paths, omissions).await).await
     }
 
-    /// Reads endpoints, those of a partition together, and keeps their order. Deleted and repeated ones are left out, and
+    /// Reads endpoints, many in one call, and keeps their order. Deleted and repeated ones are left out, and
     /// those that cannot be read are skipped.
     pub async fn readable_endpoints(
         &self,
@@ -84,11 +84,12 @@ impl Service {
         wanted: &[(WorkspaceId, EndpointId)],
         omissions: &Omissions,
     ) -> Vec<(WorkspaceId, Endpoint)> {
-        let mut by_partition = BTreeMap::<_, Vec<_>>::new();
+        let mut by_call_group = BTreeMap::<_, Vec<_>>::new();
         for path in wanted.iter().collect::<BTreeSet<_>>() {
-            by_partition.entry(self.store.workspace_partition(&path.0)).or_default().push(path.clone());
+            let call_group = self.store.workspace_partition(&path.0).map(|partition| self.store.call_group(partition));
+            by_call_group.entry(call_group).or_default().push(path.clone());
         }
-        let groups: Vec<_> = by_partition.values().flat_map(|paths| paths.chunks(ENDPOINTS_PER_READ)).collect();
+        let groups: Vec<_> = by_call_group.values().flat_map(|paths| paths.chunks(ENDPOINTS_PER_READ)).collect();
         let reads: Vec<_> = groups.into_iter().map(|paths| self.read_group(paths, omissions)).collect();
         let groups: Vec<Vec<_>> = stream::iter(reads).buffered(CONCURRENT_READS).collect().await;
         let mut by_path = BTreeMap::new();
@@ -101,7 +102,7 @@ impl Service {
         in_order.map(|((workspace, _), endpoint)| (workspace, endpoint)).collect()
     }
 
-    /// Reads sorted endpoints of one partition. If a part is damaged, each workspace is read by itself.
+    /// Reads sorted endpoints of one call group. If a part is damaged, each workspace is read by itself.
     async fn read_group(
         &self,
         paths: &[(WorkspaceId, EndpointId)],

@@ -8,7 +8,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::process::clock::rfc3339;
@@ -16,27 +15,22 @@ use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Plans;
 use recadero_core::store::StoreError;
-use recadero_core::store::damage::StorePart;
 use recadero_core::store::journal::{Erased, Marked};
 use recadero_core::store::records::{QuotaUse, Retention, Workspace};
-use recadero_core::store::seek::Seek;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use crate::access::auth::{Admin, Staff};
+use crate::access::auth::Admin;
 use crate::document::schemas;
+use crate::endpoints::EndpointView;
 use crate::request::body::{Body, Integer, not_null, patch_or_default};
 use crate::request::conditional::IfNoneMatch;
 use crate::request::fields;
-use crate::request::page::{Page, PageParams, Params};
 use crate::request::path::WorkspacePath;
 use crate::request::prefer::Prefer;
 use crate::setup::rate::{RateChange, RateView};
 use crate::{Code, Errors, Problem, ProblemReason, Service, audit, problem};
-
-/// How many workspaces of a page are read from the store at the same time.
-const RECORDS_AT_ONCE: usize = 16;
 
 /// How often a change starts again because another request has changed the workspace first.
 const CHANGE_ATTEMPTS_MAX: usize = 16;
@@ -153,7 +147,7 @@ pub struct WorkspaceState {
 pub struct WorkspaceView {
     /// The id of the workspace on the platform.
     #[schema(value_type = String)]
-    id: WorkspaceId,
+    pub(super) id: WorkspaceId,
     /// The plan of the workspace.
     plan: String,
     /// The name of the workspace, for display.
@@ -170,6 +164,10 @@ pub struct WorkspaceView {
     log_days: Option<u16>,
     /// Whether the plan includes webhooks.
     entitled: bool,
+    /// All its endpoints, in the order of their creation. Only in a list with `include=endpoints`, and if they fit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) endpoints: Option<Vec<EndpointView>>,
 }
 
 /// What was deleted with a workspace.
@@ -220,47 +218,6 @@ pub(crate) fn default_settings(plans: &Plans) -> Workspace {
 
 fn default_locale() -> String {
     fields::LOCALES[0].to_owned()
-}
-
-/// List workspaces
-///
-/// Lists the workspaces that were created with `PUT` or have endpoints, in the order of their ids. Requires an admin
-/// token or a staff token.
-#[utoipa::path(
-    get,
-    path = "/v1/workspaces",
-    operation_id = "list_workspaces",
-    tag = "Workspaces",
-    params(
-        PageParams,
-        ("query" = Option<String>, Query, nullable = false,
-            description = "Only return workspaces whose id contains this text."),
-    ),
-    responses((status = 200, body = Page<WorkspaceView>)),
-)]
-pub async fn list(
-    State(service): State<Arc<Service>>,
-    _: Staff,
-    params: Params,
-) -> Result<Json<Page<WorkspaceView>>, Problem> {
-    params.allow_only(&["limit", "cursor", "query"])?;
-    let limit = params.limit()?;
-    let after = params.cursor(WorkspaceId::parse)?;
-    let query = params.get("query");
-    let omissions = service.omissions();
-    let ids = service.workspace_ids(Seek::after(after.as_ref()), query, limit + 1, &omissions).await?;
-    let ids = Page::of(ids, limit, |id| id.to_string(), |id| id);
-    let view = async |id: WorkspaceId| {
-        let found = omissions.unless_damaged(service.workspace(&id).await, || StorePart::Workspace(id.clone()))?;
-        Ok::<_, Problem>(found.map(|found| WorkspaceView::new(id, found)))
-    };
-    let views: Vec<_> = stream::iter(ids.data).map(view).buffered(RECORDS_AT_ONCE).try_collect().await?;
-    // Programs take the list without a query for all workspaces that exist.
-    if query.is_none() {
-        omissions.finish(()).require_complete()?;
-    }
-    let data = views.into_iter().flatten().collect();
-    Ok(Json(Page { data, next_cursor: ids.next_cursor, incomplete: omissions.is_incomplete() }))
 }
 
 /// Create or update a workspace
@@ -553,7 +510,7 @@ impl Service {
 }
 
 impl WorkspaceView {
-    fn new(id: WorkspaceId, state: WorkspaceState) -> Self {
+    pub(super) fn new(id: WorkspaceId, state: WorkspaceState) -> Self {
         let Workspace { plan, name, notify, locale, rate, retention } = state.record;
         Self {
             id,
@@ -565,6 +522,7 @@ impl WorkspaceView {
             keep_payloads: !retention.deletes_payloads,
             log_days: retention.log_days,
             entitled: state.is_entitled,
+            endpoints: None,
         }
     }
 }

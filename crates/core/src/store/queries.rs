@@ -81,7 +81,7 @@ pub trait QueryStore: Send + Sync {
     /// Returns the given endpoints in the given order, for a page of a long list. Those that do not exist are left out.
     async fn endpoints_among(&self, workspace: &WorkspaceId, endpoints: &[EndpointId]) -> Result<Vec<Endpoint>>;
 
-    /// The same for endpoints of any workspaces of one partition.
+    /// The same for endpoints of any workspaces of one [call group](super::AppendStore::call_group).
     async fn endpoints_across(&self, endpoints: &[(WorkspaceId, EndpointId)]) -> Result<Vec<(WorkspaceId, Endpoint)>>;
 
     /// Returns an endpoint.

@@ -116,7 +116,7 @@ impl RedisStore {
         self.generations_at(&endpoints.iter().map(|endpoint| (workspace, endpoint)).collect::<Vec<_>>()).await
     }
 
-    /// The same for endpoints of any workspaces of one partition.
+    /// The same for endpoints of any workspaces of one call group.
     pub(crate) async fn generations_at(&self, endpoints: &[(&WorkspaceId, &EndpointId)]) -> Result<Vec<Generations>> {
         let mut commands = Pipeline::with_capacity(endpoints.len());
         for (workspace, endpoint) in endpoints {

@@ -27,6 +27,9 @@ use crate::maintenance::{EndpointPath, split_path};
 use crate::outbox::recipients_field;
 use crate::scripts::replies::Reply as _;
 
+/// How many more workspaces than twice its share of a page a partition is asked for.
+const SHARE_MARGIN_ROWS: usize = 8;
+
 /// An endpoint with the time by which it is sorted.
 type Ranked = (u64, (WorkspaceId, EndpointId));
 
@@ -56,8 +59,7 @@ impl RedisStore {
         limit: usize,
     ) -> Result<Readable<Vec<WorkspaceId>>> {
         let scan = Scan::new(self);
-        let mut found = Vec::new();
-        // Where to continue in each partition, or `None` at its end.
+        let mut found: Vec<String> = Vec::new();
         let start = match seek {
             Seek::First => "-".to_owned(),
             Seek::After(position) | Seek::Before(position) => format!("({position}"),
@@ -65,32 +67,35 @@ impl RedisStore {
         let (command, end) = if seek.is_backward() { ("ZREVRANGEBYLEX", "-") } else { ("ZRANGEBYLEX", "+") };
         let mut positions: Vec<(Partition, String)> =
             (0..self.partitions).map(|index| (Partition(index), start.clone())).collect();
-        let mut counts = vec![0; usize::from(self.partitions)];
+        // Workspaces are spread evenly, so each partition has about its share of a page.
+        let share = 2 * limit / usize::from(self.partitions) + SHARE_MARGIN_ROWS;
+        let mut rows = if query.is_some() { PAGE_ROWS_MAX } else { share.min(PAGE_ROWS_MAX) };
+        let in_order = |one: &str, other: &str| if seek.is_backward() { other.cmp(one) } else { one.cmp(other) };
         while !positions.is_empty() {
             let replies = scan.send(&positions, partition_of, |commands, (partition, from)| {
                 let key = self.keys.of_partition(*partition, "workspaces");
-                commands.cmd(command).arg(key).arg(from).arg(end).arg("LIMIT").arg(0).arg(PAGE_ROWS_MAX);
+                commands.cmd(command).arg(key).arg(from).arg(end).arg("LIMIT").arg(0).arg(rows);
             });
-            let mut next_positions = Vec::new();
+            let mut unfinished = Vec::new();
             for ((partition, _), reply) in positions.iter().zip(replies.await?) {
                 let ids = array(reply).and_then(|ids| ids.into_iter().map(string).collect::<Result<Vec<_>>>());
                 let ids = scan.omissions.unless_failed(ids, || StorePart::Partition(*partition)).unwrap_or_default();
-                let matching = ids.iter().filter(|id| query.is_none_or(|query| id.contains(query)));
-                let before = found.len();
-                found.extend(matching.map(|id| WorkspaceId::trusted(id.as_str())));
-                let count = &mut counts[usize::from(partition.0)];
-                *count += found.len() - before;
-                if let Some(last) = ids.last().filter(|_| ids.len() == PAGE_ROWS_MAX && *count < limit) {
-                    next_positions.push((*partition, format!("({last}")));
+                if ids.len() == rows {
+                    unfinished.push((*partition, ids[rows - 1].clone()));
                 }
+                found.extend(ids.into_iter().filter(|id| query.is_none_or(|query| id.contains(query))));
             }
-            positions = next_positions;
+            found.sort_by(|one, other| in_order(one, other));
+            found.truncate(limit);
+            if found.len() == limit {
+                // What follows the end of a full page is not needed.
+                unfinished.retain(|(_, last)| found.last().is_some_and(|end| in_order(last, end).is_lt()));
+            }
+            positions = unfinished.into_iter().map(|(partition, last)| (partition, format!("({last}"))).collect();
+            rows = PAGE_ROWS_MAX;
         }
         found.sort();
-        if seek.is_backward() {
-            found.drain(..found.len().saturating_sub(limit));
-        }
-        found.truncate(limit);
+        let found = found.into_iter().map(WorkspaceId::trusted).collect();
         scan.finish(found)
     }
 

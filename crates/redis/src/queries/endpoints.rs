@@ -23,7 +23,7 @@ use crate::RedisStore;
 use crate::connection::reply::{corrupt, optional_string};
 use crate::encoding::record::Record;
 use crate::encoding::stored_config;
-use crate::lanes::generations::{OnLanes, retry_on_change};
+use crate::lanes::generations::{Generations, OnLanes, retry_on_change};
 use crate::logs::log_row::LogRows;
 use crate::schema::{EndpointRecord, HealthRecord, LossRecord, ReadingsRecord, SwallowedRecord, ThrottlingRecord};
 
@@ -39,7 +39,7 @@ impl RedisStore {
         Ok(self.read_paths(&paths).await?.into_iter().map(|(_, endpoint)| endpoint).collect())
     }
 
-    /// The same for endpoints of one partition.
+    /// The same for endpoints of one call group.
     pub(super) async fn read_paths(&self, paths: &[Path<'_>]) -> Result<Vec<(WorkspaceId, Endpoint)>> {
         if paths.is_empty() {
             return Ok(Vec::new());
@@ -50,7 +50,12 @@ impl RedisStore {
         let (mut endpoints, mut start) = (Vec::with_capacity(paths.len()), 0);
         while start < paths.len() {
             let end = start + fitting_prefix(lanes[start..].iter().copied(), LANES_PER_CALL);
-            endpoints.extend(retry_on_change(|| self.read_group(&paths[start..end], &paused)).await?);
+            let group = &paths[start..end];
+            let read_again = || async { self.read_group(group, &self.generations_at(group).await?, &paused).await };
+            match self.read_group(group, &generations[start..end], &paused).await? {
+                Some(read) => endpoints.extend(read),
+                None => endpoints.extend(retry_on_change(read_again).await?),
+            }
             start = end;
         }
         Ok(endpoints)
@@ -76,17 +81,17 @@ impl RedisStore {
     async fn read_group(
         &self,
         paths: &[Path<'_>],
+        generations: &[Generations],
         paused: &BTreeSet<&WorkspaceId>,
     ) -> Result<Option<Vec<(WorkspaceId, Endpoint)>>> {
-        let generations = self.generations_at(paths).await?;
         let mut frame = self.frame();
-        for ((workspace, endpoint), generations) in paths.iter().zip(&generations) {
+        for ((workspace, endpoint), generations) in paths.iter().zip(generations) {
             generations.add_all_lanes(&mut frame, workspace, endpoint);
         }
         let replies = self.connections.run(&self.frame_call(&frame.sorted(), &ReadEndpoints {})).await?;
-        let in_order_of_frame: BTreeSet<_> = paths.iter().copied().collect();
+        let in_order_of_frame: BTreeSet<_> = paths.iter().map(|path| (self.partition(path.0), *path)).collect();
         let mut endpoints = BTreeMap::new();
-        for (path @ (workspace, id), reply) in in_order_of_frame.into_iter().zip(replies) {
+        for ((_, path @ (workspace, id)), reply) in in_order_of_frame.into_iter().zip(replies) {
             match reply {
                 OnLanes::Missing => {}
                 OnLanes::Changed => return Ok(None),

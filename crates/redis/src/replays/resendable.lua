@@ -15,8 +15,10 @@ end
 for _, lane in ipairs(endpoint.lanes) do
   local age = 0
   local metadata = kept_metadata(lane, age)
-  while metadata and seq_of(metadata) > after do
-    if not is_erased(read_metadata(metadata)) then kept[#kept + 1] = metadata end
+  while metadata do
+    local event = read_metadata(metadata)
+    if event.seq <= after then break end
+    if not is_erased(event) then kept[#kept + 1] = metadata end
     age = age + 1
     metadata = kept_metadata(lane, age)
   end

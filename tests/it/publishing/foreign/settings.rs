@@ -45,7 +45,7 @@ async fn a_file_over_the_limit_is_refused_without_being_read() {
     let mut command = std::process::Command::new("prlimit");
     command.args(["--data=500000000", env!("CARGO_BIN_EXE_recadero"), "endpoints", "apply", "-f", path(&huge)]);
     let errors = String::from_utf8(command.env("RECADERO_API_TOKEN", ADMIN_TOKEN).output().unwrap().stderr).unwrap();
-    assert!(errors.contains("is larger than 1073741824 bytes"), "{errors}");
+    assert!(errors.contains("is larger than 134217728 bytes"), "{errors}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

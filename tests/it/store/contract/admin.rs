@@ -1,6 +1,7 @@
 //! Administration: workspaces, plans, endpoints and tokens. Also the heartbeats and notifications of deliverers.
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::ids::Partition;
 use recadero_core::reporting::notice::{DisableReason, DropReason};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::append::AppendOutcome;
@@ -10,13 +11,14 @@ use recadero_core::store::seek::Seek;
 use recadero_core::store::short_forms::ShortForms;
 
 use crate::fixtures::{endpoint_config, workspace_on};
-use crate::store::backends::Open;
+use crate::store::backends::{Open, PARTITIONS};
 use crate::store::store_fixture::{LEASE, SECOND, StoreFixture, ep, lane, ws};
 
 promises! {
     the_record_of_a_workspace_is_stored_unchanged,
     a_conditional_change_of_a_workspace_needs_the_current_record,
     workspaces_are_listed_in_byte_order_with_paging_and_search,
+    a_page_of_workspaces_is_whole_if_one_partition_has_most_of_it,
     the_routing_version_increases_only_when_the_plan_or_endpoints_change,
     endpoints_are_listed_in_order_of_creation,
     an_endpoint_can_only_be_changed_from_its_current_version,
@@ -84,6 +86,19 @@ async fn workspaces_are_listed_in_byte_order_with_paging_and_search(open: &Open)
     assert_eq!(page(Seek::Before("b"), None, 2).await, ["a-1", "a_2"]);
     assert_eq!(page(Seek::Before("C"), None, 100).await, ["10", "9", "B"]);
     assert_eq!(page(Seek::Before("b"), Some("a-"), 2).await, ["a-1"]);
+}
+
+async fn a_page_of_workspaces_is_whole_if_one_partition_has_most_of_it(open: &Open) {
+    let fixture = StoreFixture::open(open).await;
+    let mut names: Vec<_> = (0..100 * PARTITIONS).map(|number| ws(&format!("a-{number:05}"))).collect();
+    names.retain(|name| Partition::of(name, PARTITIONS) == Partition(0) || name.as_str().ends_with("77"));
+    for name in &names {
+        fixture.set_plan(name.as_str(), "advanced").await;
+    }
+    let page = async |seek| fixture.store.workspaces(seek, None, 50).await.expect("workspaces").found;
+    assert_eq!(page(Seek::First).await, names[..50]);
+    assert_eq!(page(Seek::After(&names[9])).await, names[10..60]);
+    assert_eq!(page(Seek::Before(&names[70])).await, names[20..70]);
 }
 
 async fn the_routing_version_increases_only_when_the_plan_or_endpoints_change(open: &Open) {
