@@ -59,8 +59,10 @@ module.exports = (shared) => describe("secrets", { concurrency: false }, () => {
             await page.getByLabel("Token").press("Enter");
             await page.getByLabel(words.search).fill("CRM");
             await page.getByLabel(words.search).press("Enter");
-            for (const [name, link] of [["webhook", page.getByRole("link", { name: "CRM" })], ["attempt", page.locator(".evidence a")]]) {
-                await link.first().click();
+            // The search opens its only result.
+            for (const [name, path] of [["webhook", /\/endpoints\/\w+$/], ["attempt", /\/events\//]]) {
+                if (name === "attempt") await page.locator(".evidence a").click();
+                await page.waitForURL(path);
                 await page.getByText(words.hidden).waitFor();
                 assert.match(await page.locator("main").innerText(), /401/);
                 assert.doesNotMatch(await page.content(), /k3y-4711|555-0100|T0KEN|%E2%80%A6/);
