@@ -35,7 +35,7 @@ use crate::input;
 use crate::input::flags::{self, ApiToken, Trimmed};
 use crate::input::yaml::Document;
 
-/// The maximum size of a file. The command needs several times as much memory.
+/// The maximum size of a file. The command needs about ten times as much memory.
 const FILE_BYTES_MAX: u64 = 128 << 20;
 
 /// The maximum number of mistakes that are printed.

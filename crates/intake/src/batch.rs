@@ -164,7 +164,7 @@ impl Batch {
         Ok(())
     }
 
-    /// Removes the events that need another part, and those that have to wait for them.
+    /// Removes the events that need another part or another step of routing, and those that have to wait for them.
     pub(super) fn take_unfinished(&mut self) -> Vec<Item> {
         let is_unfinished = |item: &mut Item| item.pending().is_some_and(|it| it.is_unfinished.load(Ordering::Relaxed));
         self.items.extract_if(.., is_unfinished).collect()
@@ -208,8 +208,11 @@ impl Item {
             let routing = context.routing_cache.get(&event.workspace);
             if routing.version() > 0 {
                 let began_at = Instant::now();
-                let copies = routing.lane_count(event, context.plans.of(&event.event_type)) as u64;
-                self.cost = Some(Cost { copies, routing_time: began_at.elapsed() });
+                let mut parts = self.prepared.parts.lock();
+                parts.route(event, &routing, context.plans.of(&event.event_type));
+                self.cost = Some(Cost { copies: parts.lane_count() as u64, routing_time: began_at.elapsed() });
+                // The append uses these lanes, but a full buffer of events for many endpoints would take too much memory.
+                parts.forget_lanes_beyond(context.whole_lanes_max);
             }
         }
         self.cost

@@ -15,7 +15,7 @@ use crate::cli::client::{Client, OTHER_RELEASE, PAGE_SIZE, Refusal, with_query};
 /// The number of requests at the same time.
 pub const REQUESTS_AT_ONCE: usize = 8;
 
-/// The number of workspaces in one request. With the longest ids, its URL still passes a proxy that allows 8 KiB.
+/// The number of workspaces in one request. With long ids, its URL still passes a proxy that allows 8 KiB.
 const WORKSPACES_PER_REQUEST: usize = 50;
 
 /// Divides workspaces among requests. A few large workspaces are read at the same time too.

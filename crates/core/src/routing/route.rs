@@ -128,12 +128,13 @@ impl RoutingTable {
     /// The lanes that receive an event: one for each endpoint that wants it, and none if the plan does not include
     /// webhooks.
     pub fn lanes(&self, event: &Event, plans: &Plans) -> Vec<LaneId> {
-        self.receivers(event, plans).map(|route| route.lane(&event.workspace, event.contact)).collect()
+        let receivers = self.decisions(event, plans, 0).flatten();
+        receivers.map(|route| route.lane(&event.workspace, event.contact)).collect()
     }
 
     /// The number of lanes that receive an event.
     pub fn lane_count(&self, event: &Event, plans: &Plans) -> usize {
-        self.receivers(event, plans).count()
+        self.decisions(event, plans, 0).flatten().count()
     }
 
     /// The number of endpoints that subscribe to an event type, whatever their conditions.
@@ -153,11 +154,21 @@ impl RoutingTable {
         routes.filter(|route| route.conditions.covering(event_type).next().is_some()).map(|route| &route.endpoint)
     }
 
-    fn receivers<'a>(&'a self, event: &'a Event, plans: &Plans) -> impl Iterator<Item = &'a Route> {
+    /// For each subscribed endpoint from the position `first` on, its route if it wants the event. Conditions are applied as the
+    /// iterator advances.
+    pub fn decisions<'a>(
+        &'a self,
+        event: &'a Event,
+        plans: &Plans,
+        first: usize,
+    ) -> impl ExactSizeIterator<Item = Option<&'a Route>> {
         let content = LazyCell::new(|| Content::new(std::str::from_utf8(&event.body).unwrap_or("{}")));
         let indexes = self.subscribed(&event.event_type, plans);
-        let routes = (0..indexes.len()).map(move |position| &self.routing.routes[indexes[position]]);
-        routes.filter(move |route| route.conditions.is_empty() || route.conditions.accept(&event.event_type, &content))
+        (first..indexes.len()).map(move |position| {
+            let route = &self.routing.routes[indexes[position]];
+            let wants_it = route.conditions.is_empty() || route.conditions.accept(&event.event_type, &content);
+            wants_it.then_some(route)
+        })
     }
 
     fn subscribed(&self, event_type: &EventType, plans: &Plans) -> Cow<'_, [usize]> {

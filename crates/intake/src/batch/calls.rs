@@ -29,8 +29,8 @@ impl AppendContext<'_> {
     /// Appends events that can share a call, in order. If the store returns newer routings, the events that it has
     /// ignored are appended again with those.
     ///
-    /// An event that needs another part is marked as unfinished, and so are the later ones of its workspace. With
-    /// `one_by_one`, all events are finished.
+    /// An event that needs another part or another step of routing is marked as unfinished, and so are the later ones of its
+    /// workspace. With `one_by_one`, all events are finished.
     pub(super) async fn append(
         &self,
         appender: &dyn Appender,
@@ -40,7 +40,13 @@ impl AppendContext<'_> {
         self.read_unknown_routings(appender, events).await?;
         let mut remaining = events.to_vec();
         let (mut stale_count, started_at) = (0, Instant::now());
-        while !remaining.is_empty() {
+        loop {
+            if !one_by_one {
+                self.route_or_put_off(&mut remaining).await;
+            }
+            if remaining.is_empty() {
+                return Ok(());
+            }
             let appends = self.build_appends(&remaining[..if one_by_one { 1 } else { fitting_count(&remaining) }]);
             let rest = remaining.split_off(appends.len());
             let Appended { outcomes, routings, .. } = self.call(appender, &remaining, &appends).await?;
@@ -63,7 +69,26 @@ impl AppendContext<'_> {
                 remaining.extract_if(.., waits).for_each(|event| event.is_unfinished.store(true, Ordering::Relaxed));
             }
         }
-        Ok(())
+    }
+
+    /// Takes a step of routing for each event. Removes those that need another step, and the later ones of their workspaces.
+    async fn route_or_put_off(&self, events: &mut Vec<&PreparedEvent>) {
+        let mut slow = BTreeSet::new();
+        events.retain(|prepared| {
+            let is_routed = !slow.contains(&prepared.event.workspace) && self.route_step(prepared);
+            if !is_routed {
+                slow.insert(prepared.event.workspace.clone());
+                prepared.is_unfinished.store(true, Ordering::Relaxed);
+            }
+            is_routed
+        });
+        if !slow.is_empty() {
+            tokio::task::yield_now().await;
+        }
+    }
+
+    fn route_step(&self, PreparedEvent { event, parts, .. }: &PreparedEvent) -> bool {
+        parts.lock().route(event, &self.routing_cache.get(&event.workspace), self.plans.of(&event.event_type))
     }
 
     /// Reading a routing costs the store much less than an append that only returns it.
@@ -193,7 +218,7 @@ impl AppendContext<'_> {
         let event = &prepared.event;
         let (routing, plans) = (self.routing_cache.get(&event.workspace), self.plans.of(&event.event_type));
         let mut parts = prepared.parts.lock();
-        parts.route(event, &routing, plans);
+        while !parts.route(event, &routing, plans) {}
         let subscribers = routing.subscriber_count(&event.event_type, plans);
         prepared.filtered.store(subscribers.saturating_sub(parts.lane_count()), Ordering::Relaxed);
         Append { is_excluded_by_plan: !routing.is_entitled(plans), ..parts.next(event, self.whole_lanes_max) }

@@ -7,19 +7,30 @@
 //! the last endpoint to which it was appended. If the event is rejected halfway, the remaining endpoints get it when an
 //! operator runs `recadero rejected replay`.
 //!
+//! Finding the lanes takes steps too, because some conditions need seconds for a large event.
+//!
 //! Rejected: remembering an id for each part. A new endpoint changes which lanes belong to which part.
+
+use std::time::Duration;
 
 use recadero_core::events::event::Event;
 use recadero_core::ids::{EndpointId, LaneId};
 use recadero_core::routing::route::RoutingTable;
 use recadero_core::settings::policy::Plans;
 use recadero_core::store::append::{Append, Part};
+use tokio::time::Instant;
+
+/// A step of routing ends with the first endpoint that is decided after this time.
+const ROUTING_STEP: Duration = Duration::from_millis(50);
 
 /// The lanes of an event, and how many of them have it.
 #[derive(Default)]
 pub(super) struct Parts {
     /// The version of the routing that determined `lanes`, or 0.
     routing_version: u64,
+    /// The number of subscribed endpoints that are decided, and whether others are left.
+    decided: usize,
+    has_undecided: bool,
     /// In the order of their endpoints.
     lanes: Vec<LaneId>,
     /// For each subscribed endpoint that has a condition for the event, whether the event fulfils it.
@@ -29,14 +40,39 @@ pub(super) struct Parts {
 }
 
 impl Parts {
-    /// Determines the lanes, unless they are those of this routing already.
-    pub(super) fn route(&mut self, event: &Event, routing: &RoutingTable, plans: &Plans) {
+    /// Takes one step to determine the lanes, unless they are those of this routing already. Returns whether all are known.
+    pub(super) fn route(&mut self, event: &Event, routing: &RoutingTable, plans: &Plans) -> bool {
         if self.routing_version != routing.version() {
-            (self.routing_version, self.lanes) = (routing.version(), routing.lanes(event, plans));
-            self.lanes.sort_unstable_by(|a, b| a.endpoint.cmp(&b.endpoint));
-            let has_lane = |endpoint| self.lanes.binary_search_by_key(&endpoint, |lane| &lane.endpoint).is_ok();
-            let endpoints = routing.with_condition(&event.event_type, plans);
-            self.verdicts = endpoints.map(|endpoint| (endpoint.clone(), has_lane(endpoint))).collect();
+            self.routing_version = routing.version();
+            self.lanes.clear();
+            self.decided = 0;
+        } else if !self.has_undecided {
+            return true;
+        }
+        let until = Instant::now() + ROUTING_STEP;
+        let mut decisions = routing.decisions(event, plans, self.decided);
+        for route in decisions.by_ref() {
+            self.lanes.extend(route.map(|route| route.lane(&event.workspace, event.contact)));
+            self.decided += 1;
+            if Instant::now() >= until {
+                break;
+            }
+        }
+        self.has_undecided = decisions.len() > 0;
+        if self.has_undecided {
+            return false;
+        }
+        self.lanes.sort_unstable_by(|a, b| a.endpoint.cmp(&b.endpoint));
+        let has_lane = |endpoint| self.lanes.binary_search_by_key(&endpoint, |lane| &lane.endpoint).is_ok();
+        let endpoints = routing.with_condition(&event.event_type, plans);
+        self.verdicts = endpoints.map(|endpoint| (endpoint.clone(), has_lane(endpoint))).collect();
+        true
+    }
+
+    /// Frees the memory of the lanes if more than so many endpoints were decided. The next step then starts again.
+    pub(super) fn forget_lanes_beyond(&mut self, endpoints_max: usize) {
+        if self.decided > endpoints_max {
+            *self = Self { stored_until: self.stored_until.take(), ..Self::default() };
         }
     }
 

@@ -305,3 +305,50 @@ async fn events_whose_conditions_take_long_delay_only_their_own_workspace() {
     assert!(position < 30, "{position} events were appended before that of another workspace");
     assert_eq!(appended_ids("flood", &appended), numbered("flood", 60));
 }
+
+/// On real time too.
+#[tokio::test]
+async fn one_event_whose_conditions_take_long_lets_other_workspaces_pass_and_reaches_the_right_endpoints() {
+    const ENDPOINTS: usize = 48;
+    let fixture = RouterFixture::new().await;
+    let (workspace, event_type) = (WorkspaceId::trusted("flood"), EventType::trusted("message.sent"));
+    fixture.connect("flood").await;
+    for number in 0..ENDPOINTS {
+        // Only the event's last object can match, and only for every other endpoint.
+        let pattern =
+            format!(r#"{{"a":{{"$or":[{}]}}}}"#, vec![format!(r#"{{"b":[{}]}}"#, 2 + number % 2); 400].join(","));
+        let mut config = Config::for_tests();
+        config.events = vec![event_type.clone()];
+        config.conditions.set(event_type.clone(), Some(Pattern::parse(&pattern).unwrap()));
+        let endpoint = EndpointId::trusted(format!("ep_{number}"));
+        fixture.memory.put_endpoint(&workspace, &endpoint, &config).await.unwrap();
+    }
+    let message = |workspace: &str, id: &str, body: String| {
+        let (workspace, id) = (WorkspaceId::trusted(workspace), EventId::trusted(id));
+        OutgoingMessage::event(EXCHANGE, &workspace, &event_type, Some(&id), body.into())
+    };
+    let messages = vec![
+        message("flood", "flood-0", format!(r#"{{"a":[{}{{"b":2}}]}}"#, r#"{"b":1},"#.repeat(1_000))),
+        message("flood", "flood-1", r#"{"a":{"b":2}}"#.to_owned()),
+        message("acme", "acme-0", "{}".to_owned()),
+    ];
+    fixture.broker.publish(messages).await.unwrap();
+    let appended = Arc::new(Mutex::new(Vec::new()));
+    let order = Arc::clone(&appended);
+    fixture.faults.check(move |items| {
+        order.lock().extend(items.iter().map(|item| item.id.to_string()));
+        None
+    });
+    let mut router = fixture.router(PREFETCH);
+    router.options.event_bytes_max = 64 << 10;
+    let stop = CancellationToken::new();
+    tokio::join!(router.run(stop.clone()), async {
+        fixture.until("the queue is empty", || fixture.broker.depth() == (0, 0)).await;
+        stop.cancel();
+    });
+    assert_eq!(*appended.lock(), ["acme-0", "flood-0", "flood-1"]);
+    for number in 0..ENDPOINTS {
+        let expected = numbered("flood", if number % 2 == 0 { 2 } else { 0 });
+        assert_eq!(fixture.delivered_to("flood", &format!("ep_{number}")).await, expected, "{number}");
+    }
+}
