@@ -9,6 +9,7 @@ use recadero_core::store::append::{Append, AppendOptions, AppendOutcome, Appende
 use recadero_core::store::{Result, StoreError};
 use tokio::time::Instant;
 
+use super::parts::ROUTING_STEP;
 use super::{AppendContext, AppendResult, PreparedEvent};
 use crate::fair::Pause;
 
@@ -71,13 +72,19 @@ impl AppendContext<'_> {
         }
     }
 
-    /// Takes a step of routing for each event. Removes those that need another step, and the later ones of their workspaces.
+    /// Takes a step of routing for each event. Removes those that need another step. The later events of a workspace are
+    /// removed too, and also once it has used up the time of a step.
     async fn route_or_put_off(&self, events: &mut Vec<&PreparedEvent>) {
         let mut slow = BTreeSet::new();
+        let mut step_ends_at = Instant::now() + ROUTING_STEP;
         events.retain(|prepared| {
             let is_routed = !slow.contains(&prepared.event.workspace) && self.route_step(prepared);
-            if !is_routed {
+            let now = Instant::now();
+            if !is_routed || now >= step_ends_at {
                 slow.insert(prepared.event.workspace.clone());
+                step_ends_at = now + ROUTING_STEP;
+            }
+            if !is_routed {
                 prepared.is_unfinished.store(true, Ordering::Relaxed);
             }
             is_routed

@@ -20,8 +20,8 @@ use recadero_core::settings::policy::Plans;
 use recadero_core::store::append::{Append, Part};
 use tokio::time::Instant;
 
-/// A step of routing ends with the first endpoint that is decided after this time.
-const ROUTING_STEP: Duration = Duration::from_millis(50);
+/// How long a workspace's events are routed before others get a turn. An endpoint's conditions are not interrupted.
+pub(super) const ROUTING_STEP: Duration = Duration::from_millis(50);
 
 /// The lanes of an event, and how many of them have it.
 #[derive(Default)]
@@ -49,12 +49,15 @@ impl Parts {
         } else if !self.has_undecided {
             return true;
         }
-        let until = Instant::now() + ROUTING_STEP;
+        let began_at = Instant::now();
+        let mut until = None;
         let mut decisions = routing.decisions(event, plans, self.decided);
         for route in decisions.by_ref() {
             self.lanes.extend(route.map(|route| route.lane(&event.workspace, event.contact)));
             self.decided += 1;
-            if Instant::now() >= until {
+            let now = Instant::now();
+            // The first decision of a step parses the event. The others get at least as much time.
+            if now >= *until.get_or_insert_with(|| now + ROUTING_STEP.max(now - began_at)) {
                 break;
             }
         }
