@@ -35,7 +35,12 @@ impl Site {
             tokio::join!(receiver(), Redis::start(Options::default()), Cluster::start(1, &[]));
         let installation =
             Installation::new(&redis.url(), cluster.nodes[0].url()).with("RECADERO_AMQP_QUEUES", &QUEUES.to_string());
-        let others = installation.clone().with("RECADERO_ROLES", "api,deliverer").serve().await;
+        let of_others = installation.clone().with("RECADERO_ROLES", "api,deliverer");
+        // An earlier release starts only on data of its own format.
+        let others = match std::env::var_os("RECADERO_TEST_OLD").map(PathBuf::from) {
+            Some(program) => Process::serve_with_program(&program, &of_others.variables()).await,
+            None => of_others.serve().await,
+        };
         create_endpoints(&others, &receiver, &LANES).await;
         Self { installation: installation.with("RECADERO_ROLES", "router"), others, receiver, cluster, redis }
     }

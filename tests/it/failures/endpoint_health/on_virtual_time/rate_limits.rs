@@ -228,8 +228,12 @@ async fn drops_at_a_shared_host(requests_per_second: u32, events: u64) -> usize 
     for number in 0..200 {
         targets.push(service.create_target(&format!("w{number}"), 1).await);
     }
-    for target in &targets {
-        service.publish_events(target, events).await;
+    // The broker in memory holds 100,000 events.
+    for targets in targets.chunks(usize::try_from(50_000 / events).unwrap()) {
+        for target in targets {
+            service.publish_events(target, events).await;
+        }
+        advance(SECOND).await;
     }
     loop {
         advance(MINUTE).await;
