@@ -1,7 +1,8 @@
 """What `benches/interfaces` times, in this order.
 
-`{w}` is the customer's workspace. `{delivering}`, `{disabled}` and `{dropping}` are its endpoints, and `{delivered_event}`,
-`{waiting_event}` and `{dropped_event}` their newest events. `{id}` is the last id that the API has returned.
+`{w}` is the customer's workspace. `{delivering}`, `{disabled}` and `{dropping}` are its endpoints, and
+`{delivered_event}`, `{waiting_event}` and `{dropped_event}` their newest events. `{id}` is the last id that the API has
+returned.
 """
 
 WORKSPACE = "/v1/workspaces/{w}"
