@@ -8,9 +8,9 @@
 # The compiler always runs on the processor of the build machine, and the last stage runs no commands. Nothing has to be
 # emulated. The digests are those of images for several platforms. Renovate and Dependabot can update them.
 
-FROM --platform=$BUILDPLATFORM rust:1.90-slim-bookworm@sha256:64232e656c058f4468e8d024e990acff04f0fd5a5c0a88a574dc37773d7325c9 AS toolchain
+FROM --platform=$BUILDPLATFORM rust:1.100-slim-bookworm@sha256:7c7d4eb4d05b7781187a327809466cfddf29753f6defdc3d19a0e291951b7a37 AS toolchain
 # Stores the list of dependencies in the binary, where scanners find it.
-RUN cargo install cargo-auditable --version 0.7.7 --locked
+RUN cargo install cargo-auditable --version 0.7.8 --locked
 
 FROM toolchain AS toolchain-amd64
 ENV CARGO_BUILD_TARGET=x86_64-unknown-linux-gnu \

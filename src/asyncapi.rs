@@ -332,7 +332,7 @@ fn rejected_headers() -> Value {
             USER_HEADER: text("The published message's `user_id`."),
             EXPIRATION_HEADER: text("The published message's `expiration`."),
             OMITTED_HEADER: text("The names of headers that were left out because they were too large or unreadable."),
-            REPAIRED_HEADER: text("The names of properties and headers in which bytes that are not UTF-8 were replaced."),
+            REPAIRED_HEADER: text("The names of properties and headers in which zero bytes, or bytes that are not UTF-8, were replaced."),
         },
     })
 }

@@ -1,4 +1,4 @@
-# The tiers of tests/run, and the minimum version of Rust. This workflow has not run on GitHub.
+# The tiers of tests/run. This workflow has not run on GitHub.
 name: test
 
 on:
@@ -27,7 +27,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       # tests/run installs Debian's packages. The version is fixed, because each new Clippy has new lints.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # Tests create namespaces and mount file systems in them, which Docker's defaults forbid.
       options: --privileged
     timeout-minutes: 120
@@ -61,10 +61,3 @@ jobs:
         with:
           cache: ${{ matrix.part }}
       - run: tests/run --all --afresh ${{ matrix.part }}
-
-  minimum-rust:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v4
-      - run: tests/tools/minimum-rust

@@ -188,6 +188,8 @@ impl<'a> Document<'a> {
         serde_saphyr::options! {
             with_snippet: false,
             emit_comments: false,
+            // Templates put quotes around numbers.
+            coerce_quoted_scalars: true,
             alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: ALIAS_VALUES_MAX },
             budget: serde_saphyr::budget! {
                 max_total_scalar_bytes: self.quoted.len() + ALIAS_BYTES_MAX,
@@ -205,9 +207,9 @@ impl<'a> Document<'a> {
 
 /// Whether the beginning of a value, such as a password, was taken for a tag or an anchor.
 fn loses_its_beginning(event: &Event<'_>) -> bool {
-    let Event::Scalar(value, style, anchor, tag) = event else { return false };
-    let is_empty = *style == ScalarStyle::Plain && ["", "~"].contains(&&**value);
-    tag.as_deref().map(Tag::core_suffix) == Some(None) || *anchor != 0 && is_empty
+    let Event::Scalar { value, style, anchor_id, tag, .. } = event else { return false };
+    let is_empty = matches!(style, ScalarStyle::Plain { .. }) && ["", "~"].contains(&&**value);
+    tag.as_deref().map(Tag::core_suffix) == Some(None) || *anchor_id != 0 && is_empty
 }
 
 /// Whether a value without quotes looks like a Boolean or a number, but is text in JSON. Nobody means text by `.5` or `1_000`.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use recadero_api::WorkspaceTokens;
 use recadero_api::access::scopes::Scopes;
 use recadero_core::security::sensitive::Sensitive;

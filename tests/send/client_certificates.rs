@@ -41,7 +41,7 @@ fn issue(ca: &Ca, name: &str) -> ClientCertificate {
 /// A receiver that requires a certificate of this authority. It records the fingerprints of those that it gets, once per
 /// request, and counts the connections that it accepts.
 async fn receiver(ca: &Ca, protocol: &[u8], version: &'static SupportedProtocolVersion) -> (Receiver, Setup) {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(recadero_core::security::tls::provider());
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(ca.file()).unwrap()).unwrap();
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build().unwrap();

@@ -169,7 +169,7 @@ impl Simulation {
     /// Runs the processes of a slot, one after another. When one has crashed or stopped, its connections end and the
     /// next one starts.
     async fn run_slot(self: Arc<Self>, slot: usize) {
-        for successor in 1.. {
+        for successor in 1..=u64::MAX {
             let process = self.process(slot);
             let service = self.start_service(&process, slot);
             process.stop.cancelled().await;

@@ -12,6 +12,9 @@ runs:
     # The checkout belongs to another user than that of the container.
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       shell: bash
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
     - uses: mamba-org/setup-micromamba@v2
     - uses: taiki-e/install-action@v2
       with:

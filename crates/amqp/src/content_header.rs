@@ -3,7 +3,8 @@
 //! RabbitMQ passes on texts that are not UTF-8 and tables of any depth. This reader never fails. It keeps what it can,
 //! and notes the rest in headers:
 //!
-//! - Bytes that are not UTF-8 in a short text become U+FFFD, which no valid id or event type has ([`REPAIRED_HEADER`]).
+//! - In a short text, zero bytes and bytes that are not UTF-8 become U+FFFD, which no valid id or event type has
+//!   ([`REPAIRED_HEADER`]). lapin could not send them.
 //! - A header with too many values is left out ([`OMITTED_HEADER`]).
 //! - A header that is nested too deeply is left out, and so is everything behind malformed bytes. Such a message is
 //!   rejected ([`UNREADABLE_HEADER`]).
@@ -220,11 +221,13 @@ impl Reader {
 
     /// Converts a short text to UTF-8 that is still short enough to be published.
     fn repair(&mut self, bytes: &[u8]) -> String {
-        if let Ok(text) = str::from_utf8(bytes) {
+        if let Ok(text) = str::from_utf8(bytes)
+            && !text.contains('\0')
+        {
             return text.to_owned();
         }
         self.repairs += 1;
-        let mut text = String::from_utf8_lossy(bytes).into_owned();
+        let mut text = String::from_utf8_lossy(bytes).replace('\0', "\u{fffd}");
         while text.len() > SHORT_TEXT_BYTES_MAX {
             text.pop();
         }

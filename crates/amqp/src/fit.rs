@@ -3,10 +3,10 @@
 //! AMQP sends all properties of a message in one frame, whose size RabbitMQ limits (128 KiB by default). If a message
 //! arrives with a full frame, there is no space for the reason of its rejection. RabbitMQ closes the connection of a
 //! client that sends a larger frame, and the batch would be redelivered forever. Therefore the largest headers are
-//! removed, and [`OMITTED_HEADER`] lists them.
+//! removed, and [`OMITTED_HEADER`] lists them. So are those that are nested too deeply for lapin to send.
 
 use lapin::BasicProperties;
-use lapin::types::{AMQPValue, FieldTable, ShortString};
+use lapin::types::{AMQPValue, FieldTable, MAX_FIELD_NESTING, ShortString};
 use recadero_core::events::message::{CONTACT_HEADER, SOURCE_HEADER, WORKSPACE_HEADER};
 use recadero_core::messaging::rejects::{
     DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED_AT_HEADER, REPAIRED_HEADER, USER_HEADER,
@@ -34,25 +34,28 @@ const NEEDED_BYTES_MAX: usize = 512;
 
 /// Removes the largest headers until the properties fit into a frame of this size. 0 means no limit.
 pub(super) fn fit_headers(properties: BasicProperties, frame_bytes_max: usize) -> BasicProperties {
-    let available = frame_bytes_max.saturating_sub(FRAME_BYTES + RESERVED_BYTES);
+    let available = match frame_bytes_max {
+        0 => usize::MAX,
+        _ => frame_bytes_max.saturating_sub(FRAME_BYTES + RESERVED_BYTES),
+    };
     let Some(headers) = properties.headers() else { return properties };
     let needed = other_properties_bytes(&properties) + table_bytes(headers);
-    if frame_bytes_max == 0 || needed <= available {
+    if needed <= available && !headers.inner().values().any(is_too_deep) {
         return properties;
     }
     let mut remaining = headers.inner().clone();
     let entry = |(name, value): (&ShortString, &AMQPValue)| {
         let bytes = 1 + name.as_str().len() + value_bytes(value);
-        (!NEEDED.contains(&name.as_str()) || bytes > NEEDED_BYTES_MAX, bytes, name.clone())
+        (is_too_deep(value), !NEEDED.contains(&name.as_str()) || bytes > NEEDED_BYTES_MAX, bytes, name.clone())
     };
     let mut removable: Vec<_> = remaining.iter().map(entry).collect();
     removable.retain(|(.., name)| ![REASON_HEADER, DETAIL_HEADER, OMITTED_HEADER].contains(&name.as_str()));
     removable.sort_unstable();
     let earlier = remaining.remove(OMITTED_HEADER);
     let earlier_bytes = earlier.as_ref().map_or(0, value_bytes);
-    let mut excess = (needed + OMITTED_BYTES - available).saturating_sub(earlier_bytes);
+    let mut excess = (needed + OMITTED_BYTES).saturating_sub(available).saturating_sub(earlier_bytes);
     let mut omitted = Vec::from_iter(earlier.as_ref().and_then(AMQPValue::as_long_string).map(ToString::to_string));
-    while let Some((_, bytes, name)) = removable.pop_if(|_| excess > 0) {
+    while let Some((.., bytes, name)) = removable.pop_if(|(is_too_deep, ..)| *is_too_deep || excess > 0) {
         excess = excess.saturating_sub(bytes);
         remaining.remove(&name);
         omitted.push(name.to_string());
@@ -60,6 +63,20 @@ pub(super) fn fit_headers(properties: BasicProperties, frame_bytes_max: usize) -
     let omitted: String = omitted.join(", ").chars().take(NAMES_CHARS_MAX).collect();
     remaining.insert(OMITTED_HEADER.into(), AMQPValue::LongString(omitted.into()));
     properties.with_headers(FieldTable::from(remaining))
+}
+
+/// The table of the headers counts as a level.
+fn is_too_deep(value: &AMQPValue) -> bool {
+    levels(value) >= MAX_FIELD_NESTING
+}
+
+/// The number of nested arrays and tables.
+fn levels(value: &AMQPValue) -> usize {
+    match value {
+        AMQPValue::FieldArray(values) => 1 + values.as_slice().iter().map(levels).max().unwrap_or(0),
+        AMQPValue::FieldTable(table) => 1 + table.inner().values().map(levels).max().unwrap_or(0),
+        _ => 0,
+    }
 }
 
 /// The encoded size of all properties except the headers.

@@ -60,12 +60,14 @@ impl Archive {
 
     /// Writes the journals that are due, for ever.
     pub(crate) async fn write(&self, owner: &dyn Owner, statuses: &Statuses<'_>) {
-        for round in 0.. {
+        let mut round = 0;
+        loop {
             // An earlier look may show records that the last round has written.
             let mut due = self.due_journals(owner, statuses.look().await).await;
             // A round ends at a failure, so each begins elsewhere.
             let first = round % due.len().max(1);
             due.rotate_left(first);
+            round += 1;
             match self.write_segments(&due).await {
                 Ok(true) => {}
                 Ok(false) => while self.due_journals(owner, statuses.next_look().await).await.is_empty() {},

@@ -149,7 +149,7 @@ impl PoolPermits {
 fn take_up_to(counter: &AtomicUsize, max: usize, rest: usize) -> usize {
     let available = |value: usize| value.saturating_sub(rest).min(max);
     let subtract = |value: usize| Some(value - available(value));
-    let (Ok(before) | Err(before)) = counter.fetch_update(Ordering::SeqCst, Ordering::SeqCst, subtract);
+    let (Ok(before) | Err(before)) = counter.try_update(Ordering::SeqCst, Ordering::SeqCst, subtract);
     available(before)
 }
 

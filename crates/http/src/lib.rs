@@ -13,7 +13,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use reqwest::ClientBuilder;
-use rustls::crypto::ring::default_provider;
 use rustls::{ClientConfig, RootCertStore};
 
 pub use self::names::{Resolver, is_local_name, lookup};
@@ -72,16 +71,18 @@ pub fn client_with_versions(
         Versions::Http1 => (builder.http1_only(), vec!["http/1.1"]),
         Versions::Http2 => (builder.http2_prior_knowledge(), vec!["h2"]),
     };
+    #[expect(deprecated, reason = "the same library as for deliveries")]
+    let provider = rustls::crypto::ring::default_provider();
     let roots = match trust {
         Trust::System(extra) => roots(rustls_native_certs::load_native_certs().certs, extra)?,
         Trust::Only(extra) => roots::with_extra(RootCertStore::empty(), extra)?,
         Trust::Anyone => {
             // reqwest takes the provider of the process. This fails only if there already is one.
-            let _ = default_provider().install_default();
+            let _ = provider.install_default();
             return Ok(builder.tls_danger_accept_invalid_certs(true));
         }
     };
-    let mut tls = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    let mut tls = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()
         .expect("ring has the default protocol versions")
         .with_root_certificates(roots)

@@ -46,7 +46,10 @@ impl Authority {
         let key = KeyPair::generate()?;
         let certificate = CertificateParams::new([host.to_string()])?.signed_by(&key, &self.issuer)?;
         let (chain, key) = (vec![certificate.der().clone()], PrivateKeyDer::Pkcs8(key.serialize_der().into()));
-        let mut config = ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key)?;
+        let mut config = ServerConfig::builder_with_provider(Arc::new(recadero_core::security::tls::provider()))
+            .with_safe_default_protocol_versions()?
+            .with_no_client_auth()
+            .with_single_cert(chain, key)?;
         config.ticketer = Ticketer::new()?;
         config.session_storage = Arc::new(NoServerSessionStorage {});
         Ok(Arc::new(config).into())

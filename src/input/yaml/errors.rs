@@ -36,7 +36,6 @@ pub fn of_value(path: &Path, error: &Error) -> Mistake {
         Error::Budget { .. } | Error::AliasReplayLimitExceeded { .. } => {
             "is nested too deeply, or has aliases that stand for too much".to_owned()
         }
-        // It has only the text of the error inside the alias.
         Error::AliasError { .. } => "has an alias whose value does not fit there, or stands for too much".to_owned(),
         _ => "has a value that does not fit there".to_owned(),
     };

@@ -36,7 +36,7 @@ impl Node<'_> {
     /// Its text, if it has neither quotes nor a tag.
     pub fn plain(&self) -> Option<&str> {
         match self.event {
-            Event::Scalar(text, ScalarStyle::Plain, _, None) => Some(text),
+            Event::Scalar { value, style: ScalarStyle::Plain { .. }, tag: None, .. } => Some(value),
             _ => None,
         }
     }
@@ -90,13 +90,13 @@ pub fn walk(text: &str, mut visit: impl FnMut(&Node<'_>) -> Result<(), Mistake>)
         let place = (span.start.line(), span.start.col() + 1);
         let start = span.start.byte_offset().expect("the parser has read a string");
         match event {
-            Event::Scalar(..) | Event::Alias(_) | Event::SequenceStart(..) | Event::MappingStart(..) => {}
-            Event::SequenceEnd | Event::MappingEnd => {
+            Event::Scalar { .. } | Event::Alias { .. } | Event::SequenceStart { .. } | Event::MappingStart { .. } => {}
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => {
                 around.pop();
                 end_value(&mut around);
                 continue;
             }
-            Event::DocumentStart(true, ..) => {
+            Event::DocumentStart { explicit: true, .. } => {
                 if has_document {
                     document.end = document.end.min(start);
                 } else {
@@ -108,7 +108,7 @@ pub fn walk(text: &str, mut visit: impl FnMut(&Node<'_>) -> Result<(), Mistake>)
         }
         let is_name = matches!(around.last(), Some(Level::Fields { name: None, .. }));
         if let Some(Level::Fields { name: name @ None, seen }) = around.last_mut() {
-            let Event::Scalar(text, ..) = &event else {
+            let Event::Scalar { value: text, .. } = &event else {
                 return Err(errors::at(place, &format!("has a field whose name is not text; {QUOTE}")));
             };
             if text != MERGE_KEY && !seen.insert(text.to_string()) {
@@ -122,8 +122,8 @@ pub fn walk(text: &str, mut visit: impl FnMut(&Node<'_>) -> Result<(), Mistake>)
         }
         visit(&node)?;
         match event {
-            Event::SequenceStart(..) => around.push(Level::List(0)),
-            Event::MappingStart(..) => around.push(Level::Fields { name: None, seen: HashSet::new() }),
+            Event::SequenceStart { .. } => around.push(Level::List(0)),
+            Event::MappingStart { .. } => around.push(Level::Fields { name: None, seen: HashSet::new() }),
             _ if is_name => {}
             _ => end_value(&mut around),
         }

@@ -38,9 +38,7 @@ class Program {
             user.context.setDefaultTimeout(TIMEOUT_MS);
             await user.page.clock.setFixedTime(scene.now);
             // Nothing refreshes while its picture is taken.
-            await user.page.addInitScript(() => addEventListener("htmx:beforeRequest", (event) => {
-                if (event.target.getAttribute("hx-trigger")?.startsWith("every")) event.preventDefault();
-            }));
+            await user.page.addInitScript(() => addEventListener("every", (event) => event.stopPropagation(), true));
             program.users[name] = user;
         }
         for (const name of ["acme", "empty", "basic"]) await program.users[name].open(await program.service.consoleUrl(name));

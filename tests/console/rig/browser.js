@@ -13,8 +13,8 @@ const AXE = fs.readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 const SCREENSHOTS = path.join(TOP, "target/console");
 /** The HTML of a page must be smaller than this. */
 const PAGE_BYTES_MAX = 200_000;
-/** What the browser logs for any HTTP error, and htmx for a request without a session. */
-const HTTP_ERROR = /^(Failed to load resource: the server responded|Response Status Error Code 401 )/;
+/** What the browser logs for any HTTP error. */
+const HTTP_ERROR = /^Failed to load resource: the server responded/;
 /** The window widths at which no page may scroll horizontally. */
 const WIDTHS = [1440, 1280, 1024, 768, 360];
 

@@ -174,7 +174,7 @@ async fn what_is_wrong_with_redis_is_named() {
 
 /// Sends a request to RabbitMQ's management API.
 async fn manage(port: &Port, path: &str, body: Value) {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = recadero_core::security::tls::provider().install_default();
     let url = format!("http://127.0.0.1:{}/api/{path}", port.number());
     let request = reqwest::Client::new().put(url).basic_auth("guest", Some("guest")).body(body.to_string());
     let response = request.header("content-type", "application/json").send().await.unwrap();

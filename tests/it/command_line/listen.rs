@@ -40,7 +40,7 @@ impl Listener {
 
     /// Sends a body with the signatures of `signed`. Returns the status and the body of the response.
     async fn post(&self, body: &str, signed: &str) -> (u16, String) {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = recadero_core::security::tls::provider().install_default();
         let (secret, at) = (Secret::parse(SECRET).unwrap(), Clock::system().unix().as_secs().to_string());
         let signature = secret.sign_standard("e1", &at, signed.as_bytes()).unwrap();
         let request = reqwest::Client::new()
@@ -128,7 +128,7 @@ async fn a_text_that_cannot_be_a_secret_is_refused() {
 
 #[tokio::test]
 async fn a_secret_without_the_prefix_verifies_the_contracts_test_vector() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = recadero_core::security::tls::provider().install_default();
     let listener = Listener::start(&["--secret", "secret", "--reject-invalid"]).await;
     listener.until_printed("verifies only X-Webhook-Signature").await;
     for (body, status) in [(r#"{"event":"message","data":"test"}"#, 200), (BODY, 401)] {

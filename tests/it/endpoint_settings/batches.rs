@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use base64::prelude::*;
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::{Value, json};
 use sha2::Sha256;
 

@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use mail_parser::Addr;
 use serde_json::{Value, json};
 
 use crate::rig::ports::Port;
@@ -158,7 +157,7 @@ async fn the_headers_of_an_e_mail_identify_its_notice_sender_and_recipients() {
         (mail.from.as_str(), &mail.to),
         ("hooks@platform.test", &vec!["ana@acme.test".into(), "bo@acme.test".into()])
     );
-    let from = parsed.from().unwrap().first().map(|Addr { name, address }| (name.as_deref(), address.as_deref()));
+    let from = parsed.from().unwrap().first().map(|mailbox| (mailbox.name(), mailbox.address()));
     assert_eq!(from, Some((Some("Webhooks"), Some("hooks@platform.test"))));
     assert_eq!(parsed.to().unwrap().iter().count(), 2);
     assert_eq!(parsed.subject().unwrap(), format!("Webhook disabled: 127.0.0.1 ({ACME_NAME})"));
@@ -166,7 +165,7 @@ async fn the_headers_of_an_e_mail_identify_its_notice_sender_and_recipients() {
     let disabled_at = sent.service.get_endpoint(&sent.acme).await["disabled"]["at"].as_str().unwrap().to_owned();
     let date = parsed.date().unwrap().to_rfc3339();
     assert_eq!(date[..19], disabled_at[..19], "the date is the notice's");
-    assert_eq!(parsed.header("Auto-Submitted").unwrap().as_text(), Some("auto-generated"));
+    assert_eq!(parsed.headers().value("Auto-Submitted").unwrap().as_text(), Some("auto-generated"));
     let warning = sent.find("ana@acme.test", "Webhook failing: 127.0.0.1");
     assert!(warning.parsed().message_id().unwrap().starts_with("warning-acme-"));
 }

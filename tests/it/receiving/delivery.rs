@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use lapin::types::AMQPValue;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};

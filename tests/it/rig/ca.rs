@@ -36,7 +36,7 @@ impl Files {
     pub fn acceptor(&self, protocols: &[&[u8]]) -> TlsAcceptor {
         let chain = vec![CertificateDer::from_pem_file(&self.certificate).unwrap()];
         let key = PrivateKeyDer::from_pem_file(&self.key).unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(recadero_core::security::tls::provider());
         let config = rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let mut config = config.unwrap().with_no_client_auth().with_single_cert(chain, key).unwrap();
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();

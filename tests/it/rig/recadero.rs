@@ -40,7 +40,7 @@ const WAIVERS: [(&str, &str); 2] =
     [("RECADERO_RUN_WITHOUT", "archive,encryption,mail,memory-limit"), ("RECADERO_DURABILITY", "memory")];
 
 pub static HTTP: LazyLock<reqwest::Client> = LazyLock::new(|| {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = recadero_core::security::tls::provider().install_default();
     // Connections are not reused: each test has its own runtime, and a connection ends with the runtime that opened it.
     reqwest::Client::builder().pool_max_idle_per_host(0).timeout(super::TIMEOUT).build().unwrap()
 });

@@ -77,7 +77,7 @@ impl S3 {
 
     /// Waits until it stores a file, which creates the bucket.
     async fn ready(&mut self) {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = recadero_core::security::tls::provider().install_default();
         let http = reqwest::Client::builder().timeout(Duration::from_secs(10)).build().unwrap();
         let [s3, filer] = [0, 2].map(|part| format!("http://127.0.0.1:{}", self.ports[part].number()));
         let is_ready = async |_: &str| {

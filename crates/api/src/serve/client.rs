@@ -87,7 +87,7 @@ mod tests {
         let networks = ["10.0.0.0/8", "fd00::/8"].map(|network| network.parse().expect("a network"));
         let mut headers = HeaderMap::new();
         forwarded.iter().for_each(|line| {
-            headers.append(FORWARDED_FOR, line.parse().expect("a header"));
+            headers.append(FORWARDED_FOR, line.as_bytes().try_into().expect("a header"));
         });
         TrustedProxies::new(networks.to_vec()).client(address(peer), &headers).0.to_string()
     }

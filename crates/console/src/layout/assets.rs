@@ -45,7 +45,7 @@ const STYLE_SHEET: &str = concat!(
 const ASSETS: [Asset; 4] = [
     Asset { name: "console.css", media_type: "text/css; charset=utf-8", text: STYLE_SHEET },
     asset!("console.js", "console.js", "text/javascript; charset=utf-8"),
-    asset!("htmx.js", "htmx-2.0.11.min.js", "text/javascript; charset=utf-8"),
+    asset!("htmx.js", "htmx-4.0.2.min.js", "text/javascript; charset=utf-8"),
     asset!("icon.svg", "icon.svg", "image/svg+xml"),
 ];
 

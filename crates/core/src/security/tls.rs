@@ -9,10 +9,20 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, Error, InconsistentKeys, RootCertStore};
+
+/// The cryptography of TLS connections.
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, but it also signs and encrypts, and builds quickly"
+)]
+pub fn provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
 
 /// Maximum length of a line of base64 in PEM.
 const PEM_COLUMNS: usize = 64;
@@ -43,7 +53,7 @@ impl ServerTls {
     pub fn client_config(&self) -> Result<ClientConfig, Error> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(self.roots());
-        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let builder = ClientConfig::builder_with_provider(Arc::new(provider()));
         let builder = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots);
         let Some(identity) = &self.identity else { return Ok(builder.with_no_client_auth()) };
         let key = PrivateKeyDer::from_pem_slice(&identity.key).expect("the key was checked");
@@ -74,7 +84,7 @@ impl ClientIdentity {
     pub fn new(certificate: Vec<u8>, key: Vec<u8>) -> Result<Self, String> {
         let der =
             PrivateKeyDer::from_pem_slice(&key).map_err(|_| "contains no private key in unencrypted PEM".to_owned())?;
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = provider();
         match CertifiedKey::from_der(certificates(&certificate).collect(), der, &provider) {
             Ok(_) | Err(Error::InconsistentKeys(InconsistentKeys::Unknown)) => Ok(Self { certificate, key }),
             Err(Error::InconsistentKeys(_)) => Err("is not the key of the client certificate".to_owned()),

@@ -62,8 +62,9 @@ impl CertificateProblem {
 pub fn check(chain: String, private_key: String, now_ms: u64) -> Result<ClientCertificate, CertificateProblem> {
     let certificates = read_chain(&chain)?;
     let der = &certificates[0];
-    let certificate = Certificate::from_der(der).map_err(|_| CertificateProblem::NoCertificate)?.tbs_certificate;
-    let expires_ms = millis(certificate.validity.not_after.to_unix_duration());
+    let certificate = Certificate::from_der(der).map_err(|_| CertificateProblem::NoCertificate)?;
+    let certificate = certificate.tbs_certificate();
+    let expires_ms = millis(certificate.validity().not_after.to_unix_duration());
     if expires_ms <= now_ms {
         return Err(CertificateProblem::Expired(rfc3339(expires_ms)));
     }
@@ -71,15 +72,15 @@ pub fn check(chain: String, private_key: String, now_ms: u64) -> Result<ClientCe
     // Compared here and not by rustls, which cannot read certificates of version 1. Many client certificates have it.
     let public_key = key.public_key();
     let public_key = public_key.as_ref().and_then(|key| SubjectPublicKeyInfoRef::from_der(key).ok());
-    let certified = &certificate.subject_public_key_info.subject_public_key;
+    let certified = &certificate.subject_public_key_info().subject_public_key;
     if public_key.is_none_or(|key| key.subject_public_key.raw_bytes() != certified.raw_bytes()) {
         return Err(CertificateProblem::OtherKey);
     }
     Ok(ClientCertificate {
-        subject: one_line(&certificate.subject.to_string(), NAME_CHARS_MAX),
-        issuer: one_line(&certificate.issuer.to_string(), NAME_CHARS_MAX),
+        subject: one_line(&certificate.subject().to_string(), NAME_CHARS_MAX),
+        issuer: one_line(&certificate.issuer().to_string(), NAME_CHARS_MAX),
         fingerprint: sha256::hex(sha256::digest(&[der])),
-        valid_from_ms: millis(certificate.validity.not_before.to_unix_duration()),
+        valid_from_ms: millis(certificate.validity().not_before.to_unix_duration()),
         expires_ms,
         chain,
         private_key,
@@ -112,7 +113,7 @@ fn read_key(pem: &str) -> Result<Arc<dyn SigningKey>, CertificateProblem> {
 
 /// When a certificate in DER expires, as Unix time. `None` if it cannot be read.
 pub fn valid_until(der: &[u8]) -> Option<std::time::Duration> {
-    Some(Certificate::from_der(der).ok()?.tbs_certificate.validity.not_after.to_unix_duration())
+    Some(Certificate::from_der(der).ok()?.tbs_certificate().validity().not_after.to_unix_duration())
 }
 
 #[cfg(test)]

@@ -427,6 +427,6 @@ fn refuse_first(bad: &'static str, times: usize) -> impl Fn(&[Append]) -> Option
         let refused = refuse(items, |item| bad.is_empty() || item.id.as_str() == bad)?;
         let one_less = |left: usize| left.checked_sub(1);
         let relaxed = std::sync::atomic::Ordering::Relaxed;
-        left.fetch_update(relaxed, relaxed, one_less).is_ok().then_some(refused)
+        left.try_update(relaxed, relaxed, one_less).is_ok().then_some(refused)
     }
 }

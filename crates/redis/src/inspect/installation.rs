@@ -89,8 +89,8 @@ async fn read_text(
 pub(super) async fn of_roles(connection: &mut Connection, keys: &Keys, now_ms: u64) -> Result<Vec<Finding>> {
     let fields = connection.send(redis::cmd("HGETALL").arg(keys.meta())).await.map_err(store_error)?;
     let fields = array(fields)?.into_iter().map(string).collect::<Result<Vec<_>>>()?;
-    let records = fields.chunks_exact(2).filter(|pair| pair[0].starts_with(PROCESS_PREFIX));
-    let processes = records.filter_map(|pair| ProcessText::parse(&pair[1]));
+    let records = fields.as_chunks().0.iter().filter(|[name, _]| name.starts_with(PROCESS_PREFIX));
+    let processes = records.filter_map(|[_, text]| ProcessText::parse(text));
     let census = census::count(processes.filter(|process| now_ms.abs_diff(process.seen_ms) < PROCESS_TIMEOUT_MS));
     if census == Census::default() {
         return Ok(vec![Finding::new(Severity::Skipped, SUBJECT, "no process of Recadero uses this Redis")]);

@@ -25,7 +25,7 @@ use crate::connecting::verifier::{Trust, Verifier};
 /// calls have no effect.
 pub fn install_crypto() {
     // Fails only if a provider is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = recadero_core::security::tls::provider().install_default();
 }
 
 /// Why TLS cannot be set up.
@@ -42,7 +42,7 @@ pub type ExtraRoots = Renewal<Arc<[u8]>>;
 /// The TLS configuration of deliveries, without protocols. `connect.rs` adds those.
 pub fn config(trust: &Arc<Trust>, clock: &Clock) -> ClientConfig {
     let sessions = Arc::new(TlsSessions::new(clock.clone()));
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(recadero_core::security::tls::provider());
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("ring has the default protocol versions")

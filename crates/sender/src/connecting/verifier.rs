@@ -49,7 +49,7 @@ fn verifier(
     extra_pem: Option<&[u8]>,
 ) -> Result<Arc<WebPkiServerVerifier>, SetupError> {
     let roots = recadero_http::roots(system.to_vec(), extra_pem).map_err(|error| SetupError::ExtraRoots(error.0))?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(recadero_core::security::tls::provider());
     Ok(WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
         .build()
         .expect("there is a root, and no CRL"))

@@ -41,7 +41,7 @@ fn applies_to_own_lines(directive: &str) -> bool {
 }
 
 pub(super) fn parse_filter(text: &str) -> Result<Targets, ParseError> {
-    let without_lapin = Some(WITHOUT_LAPIN).filter(|_| !text.contains("lapin"));
+    let without_lapin = (!text.contains("lapin")).then_some(WITHOUT_LAPIN);
     directives(text).chain(without_lapin).collect::<Vec<_>>().join(",").parse()
 }
 

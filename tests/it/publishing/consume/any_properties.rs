@@ -60,7 +60,10 @@ async fn a_message_whose_used_properties_are_odd_is_rejected_with_the_cause() {
     let odd_key = RawMessage { routing_key: b"message.sent\xff".to_vec(), ..RawMessage::event("2") };
     let odd_id = RawMessage::event("3").with_text(MESSAGE_ID, &[0xff; 255]);
     let invalid = RawMessage::event("4").with_header(b"deep", &nested(128, true)).with_body("{");
+    let not_json = |id, levels| RawMessage::event(id).with_header(b"deep", &nested(levels, true)).with_body("{");
     for (message, expected_reason, (note, names)) in [
+        (not_json("5", 64), "not_json", ("recadero-omitted", "deep")),
+        (not_json("6", 63).with_text(CORRELATION_ID, b"a\0b"), "not_json", ("recadero-repaired", "correlation_id")),
         (deep, "invalid_properties", ("recadero-omitted", "deep")),
         (odd_key, "unknown_event_type", ("recadero-repaired", "routing key")),
         (odd_id, "invalid_event_id", ("recadero-repaired", "message_id")),

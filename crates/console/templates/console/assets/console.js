@@ -102,9 +102,18 @@ function showSessionEnded() {
 }
 
 // A background request without a session leaves the page as it is, and says so until a request succeeds.
-document.addEventListener('htmx:afterRequest', ({ detail }) => {
-  if (detail.successful) document.getElementById('session-ended')?.remove();
-  if (detail.xhr.status === 401) showSessionEnded();
+document.addEventListener('htmx:after:request', ({ detail }) => {
+  const { ok, status } = detail.ctx.response.raw;
+  if (ok) document.getElementById('session-ended')?.remove();
+  if (status === 401) showSessionEnded();
+});
+
+// A part of a form with data-sends sends only the fields that it names, so that passwords stay in the browser.
+document.addEventListener('htmx:config:request', ({ detail }) => {
+  const { sourceElement, request } = detail.ctx;
+  const names = sourceElement.dataset.sends?.split(',');
+  if (!names) return;
+  for (const name of new Set(request.body.keys())) if (!names.includes(name)) request.body.delete(name);
 });
 
 // Without a session, a form leads to the sign-in page, and its input is lost. If the session may have ended, a form with
@@ -334,11 +343,12 @@ function isInUse(part) {
   return part.querySelector([...(hasPointerMoved ? hovered : []), ':focus', 'details[open]:not([hx-preserve])'].join())
     || (!selection.isCollapsed && part.contains(selection.anchorNode));
 }
-document.addEventListener('htmx:beforeRequest', (event) => {
-  if (event.target.dataset.live !== undefined && (document.hidden || isInUse(event.target))) event.preventDefault();
+document.addEventListener('htmx:before:request', (event) => {
+  const part = event.detail.ctx.sourceElement;
+  if (part.dataset.live !== undefined && (document.hidden || isInUse(part))) event.preventDefault();
 });
 // A screen reader would repeat a message that is replaced by the same one.
-document.addEventListener('htmx:beforeSwap', (event) => {
-  const { target, serverResponse } = event.detail;
-  if (target.role === 'status' && target.innerHTML === serverResponse) event.detail.shouldSwap = false;
+document.addEventListener('htmx:before:swap', (event) => {
+  const { target, text } = event.detail.ctx;
+  if (target.role === 'status' && target.innerHTML === text) event.preventDefault();
 });
