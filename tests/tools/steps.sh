@@ -48,7 +48,7 @@ keep_records() {
 check_tree() {
     [[ -n "$tree" && "$(tree_id)" != "$tree" ]] || return 0
     echo "tests/run: the working tree has changed, so further results are not kept"
-    cp -r "$records/." "$scratch/records"
+    cp -R "$records/." "$scratch/records"
     records=$scratch/records
     tree=
 }
