@@ -58,13 +58,13 @@ impl Fault {
 
 impl File {
     pub fn read(document: &Document<'_>) -> Result<Self, Mistake> {
-        let (file, others) = document.read_with_others()?;
-        for path in others {
-            check_other_field(document, &path)?;
-        }
         if let Some(place) = document.rounded_number("conditions") {
             let sentence = "has a number with too many digits for YAML; write this condition as JSON in single quotes";
             return Err(Mistake { field: String::new(), place: Some(place), sentence: sentence.to_owned() });
+        }
+        let (file, others) = document.read_with_others()?;
+        for path in others {
+            check_other_field(document, &path)?;
         }
         Ok(file)
     }
