@@ -19,6 +19,7 @@ exports.vendors = {
   svix({ secret, headers, body }) {
     // Without the others, because the library would fall back on the headers of Standard Webhooks.
     const own = Object.entries(headers).filter(([name]) => name.startsWith("svix-"));
-    return Boolean(new (require("svix").Webhook)(secret).verify(body, Object.fromEntries(own)));
+    new (require("svix").Webhook)(secret).verify(body, Object.fromEntries(own));
+    return true;
   },
 };
