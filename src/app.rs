@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use recadero_archive::{Archive, Owner};
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::flow::gate::Gate;
 use recadero_core::ids::{LaneId, Partition};
 use recadero_core::messaging::broker::Broker;
 use recadero_core::messaging::publisher::Publisher;
@@ -158,8 +159,9 @@ async fn run_round(
         let (broker, telemetry) = (components.broker.clone(), components.telemetry.clone());
         tasks.spawn(queue_monitor::run(broker, intake_health.clone(), telemetry, stop.clone()));
         if routes {
-            let routers =
-                (0..queues).map(|queue| router(queue, options, components, &announcer, &intake_health)).collect();
+            let gate = archive.as_ref().map(|archive| archive.intake_gate()).unwrap_or_default();
+            let router = |queue| router(queue, options, components, &announcer, &intake_health, gate.clone());
+            let routers = (0..queues).map(router).collect();
             let intake = Intake { routers, health: intake_health, archive: archive.clone() };
             tasks.spawn(intake.start(components.clone(), tasks.clone(), stop.clone()));
         } else {
@@ -299,6 +301,7 @@ fn router(
     components: &Components,
     announcer: &Announcer,
     health: &Arc<IntakeHealth>,
+    gate: Gate,
 ) -> Router {
     let [a, b, c, d, e, f, g, h, ..] = options.seed;
     let router_options = router::Options {
@@ -322,6 +325,7 @@ fn router(
         ready_notifier: Arc::new(announcer.clone()),
         intake_health: health.clone(),
         routers: Arc::new(move || store.census().unwrap_or_default().of(Role::Router)),
+        gate,
         clock: components.clock.clone(),
         telemetry: components.telemetry.clone(),
     };

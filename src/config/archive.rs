@@ -42,8 +42,8 @@ pub struct ArchiveOptions {
     #[arg(long, env = "RECADERO_ARCHIVE_INTERVAL", value_name = "DURATION")]
     #[arg(default_value = "60s", value_parser = duration(SECOND..=90 * SECOND))]
     pub archive_interval: Duration,
-    /// Maximum size of the records that wait in Redis while the storage is slow or unavailable; beyond it the largest
-    /// workspaces lose their oldest records
+    /// Maximum size of the records that wait in Redis for the archive; beyond it the intake waits, or, if the storage
+    /// has stalled, the largest workspaces lose their oldest records
     #[arg(long, env = "RECADERO_ARCHIVE_BUFFER_BYTES", value_name = "SIZE")]
     #[arg(default_value = "256MiB", value_parser = size(1 << 10..=1 << 40))]
     pub archive_buffer_bytes: u64,

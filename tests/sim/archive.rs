@@ -23,6 +23,7 @@ use recadero_core::store::journal::{
 };
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{QueryStore as _, Result, Store};
+use tokio::time::Instant;
 
 use crate::process::Process;
 use crate::simulation::Simulation;
@@ -36,11 +37,15 @@ const LOSS_ODDS: u64 = 12;
 /// Between two requests of a follower, some seeds trim their journals and others do not.
 const FOLLOW_EVERY: Duration = Duration::from_secs(4);
 
+/// With a small buffer, the storage is away for so long at first. The intake waits, and then journals are cut.
+const OUTAGE_MS: u64 = 60_000;
+const SMALL_BUFFER_BYTES: u64 = 4 << 10;
+
 /// The rules of a seed's archive. A quarter of the seeds have room for few records, and another quarter keep all events.
 pub fn policy(seed: u64) -> ArchivePolicy {
     let mut policy = ArchivePolicy { interval: Duration::from_secs(1 + seed % 7), ..ArchivePolicy::default() };
     if seed % 4 == 3 {
-        policy.buffer_bytes = 4 << 10;
+        policy.buffer_bytes = SMALL_BUFFER_BYTES;
     }
     if seed % 4 == 2 {
         policy.events = ArchivedEvents::All;
@@ -51,8 +56,11 @@ pub fn policy(seed: u64) -> ArchivePolicy {
 impl Simulation {
     /// The archive as a process reaches it.
     pub fn archive_of(&self, process: &Arc<Process>, store: Arc<dyn Store>) -> Option<Arc<Archive>> {
-        self.policy.archive?;
-        let storage = storage::gated(self.objects.clone(), process.clone());
+        let policy = self.policy.archive?;
+        let away_ms = if policy.buffer_bytes == SMALL_BUFFER_BYTES { OUTAGE_MS } else { 0 };
+        let back_at = Instant::now() + Duration::from_millis(away_ms.saturating_sub(self.trace.now_ms()));
+        let storage =
+            storage::gated(self.objects.clone(), Arc::new(WayToStorage { process: process.clone(), back_at }));
         Some(Arc::new(self.archive(storage, store, process.clock(), process.random(u64::MAX))))
     }
 
@@ -193,11 +201,17 @@ async fn count_if_complete(archive: &Archive, selection: &Selection) -> Option<u
     (!has_gap).then_some(records)
 }
 
+struct WayToStorage {
+    process: Arc<Process>,
+    back_at: Instant,
+}
+
 #[async_trait]
-impl storage::Gate for Process {
+impl storage::Gate for WayToStorage {
     async fn admits(&self) -> bool {
-        self.step().await;
-        self.call(async { Ok(()) }).await.is_ok() && self.random(LOSS_ODDS) > 0
+        let Self { process, back_at } = self;
+        process.step().await;
+        process.call(async { Ok(()) }).await.is_ok() && process.random(LOSS_ODDS) > 0 && Instant::now() >= *back_at
     }
 
     async fn returns(&self) -> bool {

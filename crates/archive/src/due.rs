@@ -3,6 +3,8 @@
 //! A journal is written early only if that frees a good part of the memory, or a few times a minute. The number of files
 //! thus follows from time and bytes, whatever customers do.
 
+use std::time::Duration;
+
 use recadero_core::ids::Partition;
 use recadero_core::memory_pressure::{PRESSURE_PERCENT, is_near_pressure};
 use recadero_core::process::clock::millis;
@@ -62,10 +64,14 @@ impl WriteRule {
     }
 }
 
+/// The time within which any deliverer writes a record, if its storage works.
+pub fn write_time(policy: &ArchivePolicy) -> Duration {
+    policy.interval + Duration::from_millis(2 * OVERDUE_MS)
+}
+
 /// Whether a journal can wait until any deliverer has had time to write it, without a risk to the buffer.
 pub fn can_wait_for_others(journal: &JournalStatus, policy: &ArchivePolicy, partitions: u16) -> bool {
-    journal.lag_ms() < millis(policy.interval) + 2 * OVERDUE_MS
-        && journal.bytes < policy.buffer_bytes / u64::from(partitions)
+    journal.lag_ms() < millis(write_time(policy)) && journal.bytes < policy.buffer_bytes / u64::from(partitions)
 }
 
 /// Whether a partition's files have to be cleaned. Each partition has its own time for that, whenever it was last done.
@@ -76,10 +82,29 @@ pub fn is_pass_due(partition: Partition, partitions: u16, cleaned_ms: u64, now_m
 }
 
 #[cfg(test)]
-mod tests {
+pub mod tests {
     use recadero_core::process::clock::HOUR_MS;
 
     use super::*;
+
+    pub fn journal(bytes: u64) -> JournalStatus {
+        JournalStatus {
+            partition: Partition(0),
+            now_ms: 100_000,
+            bytes,
+            oldest_ms: Some(70_000),
+            has_erasures: false,
+            last_gap: None,
+            gap_of: None,
+            earlier_gap: None,
+            position: 0,
+            writes_lost_ms: 0,
+            trims: 0,
+            cleaned_ms: 0,
+            expired_ms: 0,
+            filed: None,
+        }
+    }
 
     #[test]
     fn passes_that_were_made_together_spread_over_the_week_and_keep_the_deadline() {
@@ -97,22 +122,6 @@ mod tests {
 
     #[test]
     fn memory_that_is_nearly_tight_hurries_only_journals_that_are_worth_it() {
-        let journal = |bytes| JournalStatus {
-            partition: Partition(0),
-            now_ms: 100_000,
-            bytes,
-            oldest_ms: Some(70_000),
-            has_erasures: false,
-            last_gap: None,
-            gap_of: None,
-            earlier_gap: None,
-            position: 0,
-            writes_lost_ms: 0,
-            trims: 0,
-            cleaned_ms: 0,
-            expired_ms: 0,
-            filed: None,
-        };
         let due = |sizes: [u64; 2], percent: u64| {
             let journals = sizes.map(journal);
             let rule = WriteRule::new(&ArchivePolicy::default(), &journals, (percent * 100_000, 10_000_000));

@@ -50,6 +50,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use recadero_core::events::event_types::{EventTypes, PlansByType};
+use recadero_core::flow::gate::Gate;
 use recadero_core::flow::keyed_permits::KeyedPermits;
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::{ArchiveWork, Telemetry, TelemetryEvent};
@@ -123,6 +124,7 @@ pub struct Archive {
     reads: KeyedPermits<WorkspaceId>,
     follows: KeyedPermits<WorkspaceId>,
     plans: PlansByType,
+    intake_gate: Gate,
     /// The number of files that this process has begun.
     files: AtomicU64,
     /// The last position that this process has written in each partition.
@@ -141,11 +143,17 @@ impl Archive {
             reads: KeyedPermits::new(READS_MAX, READS_PER_WORKSPACE_MAX),
             follows: KeyedPermits::new(FOLLOWS_MAX, FOLLOWS_PER_WORKSPACE_MAX),
             tails: Tails::default(),
+            intake_gate: Gate::default(),
             plans: PlansByType::new(&parts.event_types, parts.plans.clone()),
             parts,
             files: AtomicU64::new(0),
             written: Mutex::default(),
         }
+    }
+
+    /// Closed while routers have to wait for the writer.
+    pub fn intake_gate(&self) -> Gate {
+        self.intake_gate.clone()
     }
 
     /// Keeps the journals within their limit until `stop`. With an owner, it also writes and maintains files and advances
@@ -154,16 +162,17 @@ impl Archive {
         // The store may have other data than in an earlier run.
         self.last_check.forget();
         let statuses = writer::Statuses::new(self, owner);
+        let writes = owner.is_some();
         let owned_work = async {
             if let Some(owner) = owner {
                 tokio::join!(biased; self.write(owner, &statuses), self.keep_house(owner), self.replay(owner));
             }
         };
         stop.run_until_cancelled(async {
-            tokio::join!(biased; self.limit_journals(&statuses), self.watch(owner.is_some()), owned_work)
+            tokio::join!(biased; self.limit_journals(&statuses, writes), self.watch(writes), owned_work)
         })
         .await;
-        if owner.is_some() {
+        if writes {
             self.write_before_exit().await;
         }
     }

@@ -1,5 +1,6 @@
-//! Moves the records of the journals into files, and keeps the journals within their limit.
+//! Moves the records of the journals into files.
 
+mod limiter;
 mod statuses;
 
 use std::collections::BTreeMap;
@@ -8,9 +9,10 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use recadero_core::ids::Partition;
 use recadero_core::memory_pressure::borrowing::without_loans;
+use recadero_core::memory_pressure::report::NodeMemory;
 use recadero_core::memory_pressure::usage_permille;
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
-use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, evict_records};
+use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record};
 
 pub(crate) use self::statuses::Statuses;
 use crate::due::{WriteRule, can_wait_for_others};
@@ -21,9 +23,6 @@ use crate::notes::FileWriter;
 use crate::privacy::Privacy;
 use crate::table::Entry;
 use crate::{Archive, Owner};
-
-/// How often the journals are looked at.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// The pause after the storage has failed. Each try reads its records from the store again.
 const FAILURE_PAUSE: Duration = Duration::from_secs(3);
@@ -41,23 +40,6 @@ const EXIT_TIME_MAX: Duration = Duration::from_millis(1500);
 pub const RECORDS_PER_TURN: usize = 256;
 
 impl Archive {
-    /// Reports what waits, and cuts the largest journals when that is too much, for ever.
-    pub(crate) async fn limit_journals(&self, statuses: &Statuses<'_>) {
-        loop {
-            if let Ok(store) = self.journal() {
-                let journals = statuses.look().await;
-                let bytes: u64 = journals.iter().map(|journal| journal.bytes).sum();
-                let bytes_max = self.parts.policy.buffer_bytes;
-                if let Some(lag_ms) = journals.iter().map(JournalStatus::lag_ms).max() {
-                    let lag = Duration::from_millis(lag_ms);
-                    self.parts.telemetry.emit(&TelemetryEvent::ArchiveBacklog { bytes, bytes_max, lag });
-                }
-                evict_records(store, &journals, bytes.saturating_sub(bytes_max), &self.parts.telemetry).await;
-            }
-            tokio::time::sleep(LOOK_EVERY).await;
-        }
-    }
-
     /// Writes the journals that are due, for ever.
     pub(crate) async fn write(&self, owner: &dyn Owner, statuses: &Statuses<'_>) {
         let mut round = 0;
@@ -130,17 +112,19 @@ impl Archive {
         if due == due_at((0, 0)) {
             return due;
         }
-        due_at(self.fullest_without_loans().await.unwrap_or(memory))
+        let usages = self.nodes_without_loans().await.into_iter().flatten().map(|node| node.usage);
+        due_at(usages.max_by_key(|(used, max)| usage_permille(*used, *max)).unwrap_or(memory))
     }
 
-    async fn fullest_without_loans(&self) -> Option<(u64, u64)> {
-        let mut usages = Vec::new();
-        for node in self.parts.store.memory_reports().await.ok()? {
+    /// The nodes of the store, as if no backlog had borrowed memory.
+    async fn nodes_without_loans(&self) -> Option<Vec<NodeMemory>> {
+        let mut nodes = self.parts.store.memory_reports().await.ok()?;
+        for node in &mut nodes {
             let partitions: Vec<_> = node.partitions.iter().map(|(partition, _)| *partition).collect();
             let borrowers = self.parts.store.borrowers(&partitions).await.ok()?;
-            usages.push(without_loans(node.usage, borrowers.iter().map(|it| it.memory).sum()));
+            node.usage = without_loans(node.usage, borrowers.iter().map(|it| it.memory).sum());
         }
-        usages.into_iter().max_by_key(|(used, max)| usage_permille(*used, *max))
+        Some(nodes)
     }
 
     /// Writes a segment of each partition, unless the storage fails. Returns whether any has more records.

@@ -2,6 +2,7 @@
 
 pub mod backoff;
 pub mod batching;
+pub mod gate;
 pub mod keyed_permits;
 pub mod rate_limiter;
 pub mod sized_cache;

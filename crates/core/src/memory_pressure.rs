@@ -5,10 +5,12 @@
 //!
 //! 1. above 70 % of its limit, the [history] of deliveries
 //! 2. above 80 %, which is *memory pressure*, the events that backlogs have borrowed room for; then the history of failures,
-//!    and records that the archive is late for
-//! 3. if that is not enough, all records for the archive, and then the dropped and waiting events of inactive endpoints
+//!    and records that the archive's storage has stopped taking
+//! 3. if that is not enough, the dropped and waiting events of inactive endpoints
 //! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind], or
 //!    that an egress outage has postponed
+//!
+//! Other records for the archive count as memory that is about to be freed.
 //!
 //! Borrowed memory does not count towards pressure, the faster sweep or early archive files. While borrowed events can pay for a
 //! shortage, the newest history stays.

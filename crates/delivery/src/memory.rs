@@ -31,7 +31,6 @@ use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::StorePart;
 use recadero_core::store::dropped_events::DroppedEvents;
-use recadero_core::store::journal::evict_records;
 use recadero_core::store::maintenance::{Evicted, MaintenanceStep};
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
@@ -54,10 +53,6 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 
 /// How long after a warning the store is not asked again. It decides whether another one is due.
 const WARNING_PAUSE: Duration = Duration::from_secs(10 * 60);
-
-/// Under memory pressure, a journal is cut if its first record has waited this long. That is beyond any interval of the
-/// archive, so its storage is slow or away.
-const JOURNAL_LAG_MS_MAX: u64 = 100_000;
 
 /// The pause before borrowed memory is measured again for its gauge: for each borrower, if there is none, and if
 /// none is to be expected.
@@ -334,17 +329,13 @@ impl Memory {
 
     async fn relieve_node(&mut self, node: &NodeMemory, rule: BehindRule) {
         let relief = Relief::of(node);
-        let freed = self.cut_journals(node, bytes_to_free(node.usage), JOURNAL_LAG_MS_MAX).await;
         self.cutter.cut(node, HistoryKind::Failures, relief.failures).await;
+        // The archive frees the journals, by writing or by cutting them.
+        let needed = if relief.events == 0 { 0 } else { relief.events.saturating_sub(self.journal_bytes(node).await) };
         // A burst of deliveries is not in the reports at once. So events go only if two looks in a row require it.
-        let bytes = relief.events.saturating_sub(freed).min(self.node(node).events_due);
-        self.node(node).events_due = if bytes == 0 { relief.events } else { 0 };
-        let mut evictions = Evictions::of(node, bytes, rule);
-        if !evictions.losses.is_empty() {
-            let freed = self.cut_journals(node, bytes, 0).await;
-            evictions = Evictions::of(node, bytes.saturating_sub(freed), rule);
-        }
-        let Evictions { losses, includes_behind, warned } = evictions;
+        let bytes = needed.min(self.node(node).events_due);
+        self.node(node).events_due = if bytes == 0 { needed } else { 0 };
+        let Evictions { losses, includes_behind, warned } = Evictions::of(node, bytes, rule);
         for holder in warned {
             self.warn(holder).await;
         }
@@ -353,13 +344,10 @@ impl Memory {
         }
     }
 
-    /// Frees up to `bytes` in the journals of a node whose first record has waited for `lag_ms`. Returns how many.
-    async fn cut_journals(&self, node: &NodeMemory, bytes: u64, lag_ms: u64) -> u64 {
-        let Some(store) = self.components.store.journal().filter(|_| bytes > 0) else { return 0 };
+    async fn journal_bytes(&self, node: &NodeMemory) -> u64 {
+        let Some(store) = self.components.store.journal() else { return 0 };
         let partitions: Vec<_> = node.partitions.iter().map(|(partition, _)| *partition).collect();
-        let journals = store.journal_status(&partitions).await.into_iter().flatten();
-        let late: Vec<_> = journals.filter(|journal| journal.lag_ms() >= lag_ms).collect();
-        evict_records(store, &late, bytes, &self.components.telemetry).await
+        store.journal_status(&partitions).await.into_iter().flatten().map(|journal| journal.bytes).sum()
     }
 
     /// Warns the owner of a workspace of its endpoints that are behind, if its partition belongs to this process.

@@ -30,6 +30,7 @@ use std::time::Duration;
 
 use recadero_core::events::event_types::{EventTypes, PlansByType};
 use recadero_core::flow::backoff::Backoff;
+use recadero_core::flow::gate::Gate;
 use recadero_core::messaging::broker::Broker;
 use recadero_core::messaging::publisher::BrokerError;
 use recadero_core::observe::telemetry::Telemetry;
@@ -113,6 +114,8 @@ pub struct Components {
     pub intake_health: Arc<IntakeHealth>,
     /// Decides this process's share of the queues.
     pub routers: RouterCensus,
+    /// No batch leaves while this is closed.
+    pub gate: Gate,
     /// Dates rejected messages.
     pub clock: Clock,
     /// Receives telemetry events.
@@ -142,6 +145,7 @@ pub struct Router {
     intake_health: Arc<IntakeHealth>,
     ephemeral_store: Arc<dyn EphemeralStore>,
     routers: RouterCensus,
+    gate: Gate,
     clock: Clock,
 }
 
@@ -160,11 +164,25 @@ impl From<BrokerError> for SessionEnd {
     }
 }
 
+async fn until_may_leave(leaves_at: Option<Instant>, gate: &Gate) {
+    Pause::wait_until(leaves_at).await;
+    gate.until_open().await;
+}
+
 impl Router {
     /// Creates a router. It does nothing until [`Router::run`].
     pub fn new(options: Options, components: Components) -> Self {
-        let Components { broker, store, ephemeral_store, ready_notifier, intake_health, routers, clock, telemetry } =
-            components;
+        let Components {
+            broker,
+            store,
+            ephemeral_store,
+            ready_notifier,
+            intake_health,
+            routers,
+            gate,
+            clock,
+            telemetry,
+        } = components;
         let broker_backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(options.seed);
         Self {
             broker,
@@ -185,6 +203,7 @@ impl Router {
             ephemeral_store,
             intake_health,
             routers,
+            gate,
             clock,
         }
     }
@@ -224,7 +243,7 @@ impl Router {
     }
 
     /// The session ends in order when the queue is passed on. It also does when the default prefetch rises, because that of a
-    /// consumer cannot change.
+    /// consumer cannot change, and when the gate stays closed, before RabbitMQ's consumer timeout ends it.
     async fn run_session_while_it_fits(&mut self, rejecter: &mut Rejecter, stop: &CancellationToken) -> SessionEnd {
         let store = Arc::clone(&self.store);
         let sharing = Sharing {
@@ -240,6 +259,7 @@ impl Router {
         };
         let prefetch = self.prefetch();
         let has_risen = prefetch.until_above(prefetch.current(&*store), &*store);
+        let (gate, wait_max) = (self.gate.clone(), self.options.store_wait_max);
         let stop_session = stop.child_token();
         let mut session = std::pin::pin!(self.run_session(rejecter, &stop_session));
         tokio::select! {
@@ -247,8 +267,11 @@ impl Router {
             end = &mut session => return end,
             () = has_risen => stop_session.cancel(),
             () = sharing.until_must_pass_on(is_alone) => stop_session.cancel(),
+            () = gate.until_closed_for(wait_max) => stop_session.cancel(),
         }
-        session.await
+        let end = session.await;
+        stop.run_until_cancelled(gate.until_open()).await;
+        end
     }
 
     async fn run_session(&mut self, rejecter: &mut Rejecter, stop: &CancellationToken) -> SessionEnd {
@@ -338,7 +361,7 @@ impl Router {
                 }
                 // First, receive everything that has arrived, to give `take_batch` a choice.
                 incoming = session.next(buffer.room()) => incoming,
-                () = Pause::wait_until(leaves_at), if !buffer.is_empty() => {
+                () = until_may_leave(leaves_at, &self.gate), if !buffer.is_empty() => {
                     let batch = Batch::of(buffer.take_batch(BATCH_MAX, &self.append_context()));
                     if batch.len() == 0 {
                         resume_at = self.pause.ends_at();

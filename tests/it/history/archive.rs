@@ -90,6 +90,12 @@ impl Archived {
             .await;
     }
 
+    /// Waits until the storage has taken nothing for so long that journals are cut.
+    async fn until_stalled(&self) {
+        let has_stalled = async || metric(&self.service.process, "archive_lag_seconds", "").await > 43.0;
+        until("the storage has stalled", TIMEOUT, has_stalled).await;
+    }
+
     /// Replays all of the archive, and returns the replay when it is done.
     async fn replay(&self, endpoint: &Endpoint) -> Value {
         let request = json!({"archive": true, "filter": {"since": "2020-01-01"}});
@@ -195,6 +201,7 @@ async fn without_its_storage_all_is_delivered_and_the_gap_is_counted_and_shown()
     let receiver = Receiver::start(|_| Response::ok()).await;
     let endpoint = it.service.connect("w", &receiver.url()).await;
     it.publish("w", 0..300).await;
+    it.until_stalled().await;
     receiver.wait_for(300, TIMEOUT).await;
     it.service.until_idle(&endpoint).await;
     let process = &it.service.process;
@@ -214,6 +221,28 @@ async fn without_its_storage_all_is_delivered_and_the_gap_is_counted_and_shown()
     assert_eq!(metric(process, "archive_lost_records_total", "").await, lost as f64);
     let page = it.service.call_endpoint(&endpoint, "GET", "/attempts", Value::Null).await;
     assert_eq!(page["reach"]["archive"]["gap"]["until"], gaps.last().unwrap()["until"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_wait_in_rabbitmq_for_a_writer_that_is_behind_and_no_record_is_lost() {
+    let it = Archived::start(&[("RECADERO_ARCHIVE_BUFFER_BYTES", "16KiB")]).await;
+    std::fs::write(it.root(), "").unwrap();
+    let receiver = Receiver::ok().await;
+    let endpoint = it.service.connect("w", &receiver.url()).await;
+    it.publish("w", 0..300).await;
+    it.until_metric("archive_holds_intake", 1.0).await;
+    it.publish("w", 300..3_000).await;
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    assert!(receiver.count() <= 300, "{} have arrived", receiver.count());
+
+    std::fs::remove_file(it.root()).unwrap();
+    receiver.wait_for(3_000, TIMEOUT).await;
+    it.until_archived(&endpoint).await;
+    it.until_metric("archive_holds_intake", 0.0).await;
+    let lines = it.export(&[]).await;
+    let count = |kind: &str| lines.iter().filter(|line| line["kind"] == kind).count();
+    assert_eq!((count("event"), count("attempt"), count("gap")), (3_000, 3_000, 0));
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -240,6 +269,7 @@ async fn a_workspace_that_floods_the_buffer_loses_records_and_its_replay_names_t
         (it.service.connect("quiet", &receiver.url()).await, it.service.connect("w", &receiver.url()).await);
     for round in 0..4 {
         it.deliver(&quiet, &receiver, 5 * round..5 * round + 5).await;
+        it.until_stalled().await;
         it.deliver(&flooding, &receiver, 100 * round..100 * round + 100).await;
     }
     let has_lost = async || metric(&it.service.process, "archive_lost_records_total", "").await > 400.0;

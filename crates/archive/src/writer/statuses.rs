@@ -16,7 +16,7 @@ use crate::{Archive, Owner};
 
 const READ_ALL_EVERY: Duration = Duration::from_secs(10);
 
-/// If the journals take more than this part of the buffer, every look reads all of them.
+/// If the journals take more than this part of the buffer, or hold up the intake, every look reads all of them.
 const FILLING_PERCENT: u64 = 25;
 
 pub(crate) struct Statuses<'a> {
@@ -71,6 +71,6 @@ impl<'a> Statuses<'a> {
 
     fn are_filling(&self, journals: &[JournalStatus]) -> bool {
         let bytes: u64 = journals.iter().map(|journal| journal.bytes).sum();
-        bytes > self.archive.parts.policy.buffer_bytes / 100 * FILLING_PERCENT
+        self.archive.intake_gate.is_closed() || bytes > self.archive.parts.policy.buffer_bytes / 100 * FILLING_PERCENT
     }
 }

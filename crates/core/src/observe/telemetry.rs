@@ -389,6 +389,8 @@ pub enum TelemetryEvent<'a> {
         bytes_max: u64,
         /// How long the oldest record has waited.
         lag: Duration,
+        /// Whether routers wait for the writer.
+        holds_intake: bool,
     },
     /// Records were stored in the archive.
     Archived { records: u64 },

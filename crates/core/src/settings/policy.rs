@@ -96,7 +96,7 @@ pub struct ArchivePolicy {
     pub retention: Duration,
     /// How long a record waits in the store for others to share its file.
     pub interval: Duration,
-    /// The size of all records that may wait in the store.
+    /// The size of all records that may wait in the store. Beyond it, the intake waits for the writer.
     pub buffer_bytes: u64,
     /// Which events are kept.
     pub events: ArchivedEvents,

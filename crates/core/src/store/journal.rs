@@ -1,8 +1,8 @@
 //! The journal: what the [archive](super::archive) has not taken yet.
 //!
 //! Each partition has one. While the archive is on, the operations that append, commit and drop add their records to it
-//! in the same step. The archive reads its beginning, stores that in a file, and then trims it. A journal that grows too
-//! large is cut, which leaves a [`Gap`].
+//! in the same step. The archive reads its beginning, stores that in a file, and then trims it. If that has stalled, a journal
+//! that grows too large is cut, which leaves a [`Gap`].
 //!
 //! [Erasures](super::ErasureStore::mark_erased) wait beside the journal, because no cut may lose one.
 //!

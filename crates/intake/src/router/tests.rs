@@ -190,6 +190,25 @@ async fn an_event_that_is_refused_twice_and_then_accepted_keeps_its_position() {
     assert_eq!(fixture.broker.rejected().len(), 1, "only the malformed message");
 }
 
+#[tokio::test(start_paused = true)]
+async fn events_stay_with_rabbitmq_while_the_gate_is_closed_and_then_arrive_in_order() {
+    // After a while, the router holds no message either.
+    for (closed_for, depth) in [(STORE_WAIT_MAX / 2, (0, 3)), (STORE_WAIT_MAX * 3, (3, 0))] {
+        let fixture = RouterFixture::new().await;
+        fixture.gate.set_closed(true);
+        for n in 0..3 {
+            fixture.publish("acme", &format!("acme-{n}")).await;
+        }
+        tokio::join!(fixture.route(), async {
+            tokio::time::sleep(closed_for).await;
+            assert_eq!(fixture.broker.depth(), depth);
+            assert_eq!(fixture.delivered("acme").await, [""; 0]);
+            fixture.gate.set_closed(false);
+        });
+        assert_eq!(fixture.delivered("acme").await, ["acme-0", "acme-1", "acme-2"]);
+    }
+}
+
 /// In an installation with one workspace, the control event is a later event of the same workspace. The store becomes
 /// unavailable while that one is appended, in one case until the batch is redelivered, and then accepts the refused
 /// event.

@@ -10,6 +10,7 @@ pub struct ArchiveMetrics {
     waiting: IntGauge,
     waiting_max: IntGauge,
     lag: Gauge,
+    holds_intake: IntGauge,
     stored: IntCounter,
     lost: IntCounter,
     errors: IntCounterVec,
@@ -34,9 +35,13 @@ impl ArchiveMetrics {
             ),
             waiting_max: make.gauge(
                 "archive_waiting_max_bytes",
-                "Size at which waiting records are evicted. Take the maximum over processes",
+                "Size at which the intake waits for the archive, or records are evicted. Take the maximum over processes",
             ),
             lag: make.register(Gauge::with_opts(lag)),
+            holds_intake: make.gauge(
+                "archive_holds_intake",
+                "1 while events wait in RabbitMQ until the archive has caught up. Take the maximum over processes",
+            ),
             stored: make.counter("archive_records_total", "Events, attempts and drops stored in the archive"),
             lost: make
                 .counter("archive_lost_records_total", "Records that were lost before they could reach the archive"),
@@ -55,7 +60,8 @@ impl ArchiveMetrics {
 
     pub fn record(&self, event: &TelemetryEvent<'_>) {
         match event {
-            TelemetryEvent::ArchiveBacklog { bytes, bytes_max, lag } => {
+            TelemetryEvent::ArchiveBacklog { bytes, bytes_max, lag, holds_intake } => {
+                self.holds_intake.set((*holds_intake).into());
                 self.waiting.set(clamp(*bytes));
                 self.waiting_max.set(clamp(*bytes_max));
                 self.lag.set(lag.as_secs_f64());

@@ -36,7 +36,9 @@ impl Freshness {
             TelemetryEvent::PacedEndpoints { .. } => (&["endpoints_paced"], ""),
             TelemetryEvent::Memory { .. } => (&["store_memory_bytes"], ""),
             TelemetryEvent::MemoryByKind { .. } => (&["store_memory_full_in_seconds"], ""),
-            TelemetryEvent::ArchiveBacklog { .. } => (&["archive_waiting_bytes", "archive_lag_seconds"], ""),
+            TelemetryEvent::ArchiveBacklog { .. } => {
+                (&["archive_waiting_bytes", "archive_lag_seconds", "archive_holds_intake"], "")
+            }
             _ => return,
         };
         let now = self.clock.monotonic();

@@ -34,6 +34,17 @@ impl Gate for Hangs {
     }
 }
 
+/// Each request takes this long.
+struct Slow(Duration);
+
+#[async_trait]
+impl Gate for Slow {
+    async fn admits(&self) -> bool {
+        tokio::time::sleep(self.0).await;
+        true
+    }
+}
+
 pub struct SoleOwner;
 
 impl Owner for SoleOwner {
@@ -101,7 +112,7 @@ async fn records_are_evicted_before_any_event_when_the_storage_hangs_and_memory_
     }
     for number in 0..4_000 {
         service.publish(&busy, &format!("e{number}"), 1).await;
-        advance(Duration::from_millis(20)).await;
+        advance(if number == 0 { 2 * MINUTE } else { Duration::from_millis(20) }).await;
     }
     advance(Duration::from_secs(5)).await;
     assert_eq!(service.requests("a").len(), 4_000);
@@ -109,6 +120,31 @@ async fn records_are_evicted_before_any_event_when_the_storage_hangs_and_memory_
     let journal = service.store.journal_status(&[Partition::of(&busy, PARTITIONS)]).await.remove(0).unwrap();
     assert!(journal.last_gap.is_some_and(|gap| gap.records > 4_000), "{journal:?}");
     assert!(service.store.memory_usage().await.unwrap().used < 1 << 20);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_storage_holds_up_an_import_that_would_fill_the_memory_and_loses_no_record() {
+    let mut policy = Policy { memory_max: Some(256 << 10), ..with_archive() };
+    policy.limits.log_attempts = 1;
+    let service = InProcessService::new(policy, |_| Reply::Status(200, Duration::from_millis(1)));
+    let storage = storage::gated(Arc::new(InMemory::new()), Arc::new(Slow(Duration::from_secs(5))));
+    let archive = archive(storage, Arc::new(service.store.clone()), service.clock.clone());
+    let gate = archive.intake_gate();
+    tokio::spawn(async move { archive.run(Some(&SoleOwner), &CancellationToken::new()).await });
+    let workspace = service.create_workspace("w").await;
+    service.create_endpoint(&workspace, "a", 1).await;
+    let mut waits = 0;
+    for number in 0..1_500 {
+        waits += u32::from(gate.is_closed());
+        gate.until_open().await;
+        service.publish(&workspace, &format!("e{number}"), 1).await;
+        advance(Duration::from_millis(20)).await;
+    }
+    advance(2 * MINUTE).await;
+    assert!(waits > 0);
+    assert_eq!(service.requests("a").len(), 1_500);
+    let journal = service.store.journal_status(&[Partition::of(&workspace, PARTITIONS)]).await.remove(0).unwrap();
+    assert_eq!((journal.bytes, journal.last_gap), (0, None));
 }
 
 #[tokio::test(start_paused = true)]

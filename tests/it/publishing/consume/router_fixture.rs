@@ -147,6 +147,7 @@ impl RunningRouter {
             ready_notifier: Arc::new(NoDeliverers),
             intake_health: Arc::new(IntakeHealth::new(queue + 1, Telemetry::default())),
             routers: Arc::new(Default::default),
+            gate: Default::default(),
             clock: Clock::system(),
             telemetry: Telemetry::default(),
         };

@@ -16,24 +16,15 @@ pub const SAMPLED_RECORDS: usize = 61;
 /// A workspace stands out if it has at least this part of a journal. If none does, the oldest records of all go.
 const LARGE_PERCENT: u64 = 12;
 
-/// Cuts `bytes` from the largest of these journals, and reports what is lost. Returns the bytes that were freed.
-pub async fn evict_records(
-    store: &dyn JournalStore,
-    journals: &[JournalStatus],
-    bytes: u64,
-    telemetry: &Telemetry,
-) -> u64 {
-    let mut freed = 0;
+/// Cuts `bytes` from the largest of these journals, and reports what is lost.
+pub async fn evict_records(store: &dyn JournalStore, journals: &[JournalStatus], bytes: u64, telemetry: &Telemetry) {
     if bytes == 0 {
-        return 0;
+        return;
     }
     for (journal, loss) in lower_largest(journals.iter().map(|journal| (journal, journal.bytes)).collect(), bytes) {
         // After an error, the caller's next look tries again.
-        if cut(store, journal, journal.bytes - loss, telemetry).await.is_ok() {
-            freed += loss;
-        }
+        let _ = cut(store, journal, journal.bytes - loss, telemetry).await;
     }
-    freed
 }
 
 async fn cut(store: &dyn JournalStore, journal: &JournalStatus, bytes_max: u64, telemetry: &Telemetry) -> Result<()> {

@@ -11,6 +11,7 @@ use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::credentials::signing::SignedBy;
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::flow::gate::Gate;
 use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
 use recadero_core::messaging::rejects::REASON_HEADER;
@@ -36,14 +37,20 @@ pub(super) struct RouterFixture {
     pub(super) memory: MemoryStore,
     pub(super) faults: Arc<Faults>,
     pub(super) recorder: Arc<Recorder>,
+    pub(super) gate: Gate,
 }
 
 impl RouterFixture {
     /// Each workspace has one endpoint that is subscribed to all events.
     pub(super) async fn new() -> Self {
         let memory = MemoryStore::new(Policy::default(), PARTITIONS, Clock::system());
-        let fixture =
-            Self { broker: LocalBroker::new(EXCHANGE), memory, faults: Arc::default(), recorder: Arc::default() };
+        let fixture = Self {
+            broker: LocalBroker::new(EXCHANGE),
+            memory,
+            faults: Arc::default(),
+            recorder: Arc::default(),
+            gate: Gate::default(),
+        };
         for workspace in WORKSPACES {
             fixture.connect(workspace).await;
         }
@@ -122,6 +129,7 @@ impl RouterFixture {
             ready_notifier: self.recorder.clone(),
             intake_health: Arc::new(IntakeHealth::new(1, telemetry.clone())),
             routers: Arc::new(move || routers),
+            gate: self.gate.clone(),
             clock: Clock::system(),
             telemetry,
         };
