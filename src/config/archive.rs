@@ -58,6 +58,7 @@ impl ArchiveOptions {
             events: self.archive_events,
             interval: self.archive_interval,
             buffer_bytes: self.archive_buffer_bytes,
+            ..ArchivePolicy::default()
         })
     }
 }

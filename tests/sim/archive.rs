@@ -22,6 +22,7 @@ use recadero_core::store::journal::{
     ArchiveLink, ArchivedResend, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
 };
 use recadero_core::store::seek::Seek;
+use recadero_core::store::spill::{Refill, Refilled, Shrink, SpillState, SpillStore};
 use recadero_core::store::{QueryStore as _, Result, Store};
 use tokio::time::Instant;
 
@@ -300,5 +301,33 @@ impl JournalStore for Connection {
         _: &ArchivedResend,
     ) -> Result<Option<Vec<LaneId>>> {
         panic!("no scenario replays the archive")
+    }
+}
+
+#[async_trait]
+impl SpillStore for Connection {
+    async fn spilled(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>> {
+        self.process.call(self.memory().spilled(partitions)).await
+    }
+
+    async fn begin_spill(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<()> {
+        self.process.call(self.memory().begin_spill(workspace, endpoint)).await
+    }
+
+    async fn spill_state(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<SpillState>> {
+        self.process.call(self.memory().spill_state(workspace, endpoint)).await
+    }
+
+    async fn refill(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        refill: &Refill,
+    ) -> Result<Option<Refilled>> {
+        self.process.call(self.memory().refill(workspace, endpoint, refill)).await
+    }
+
+    async fn shrink(&self, workspace: &WorkspaceId, endpoint: &EndpointId, shrink: &Shrink) -> Result<u64> {
+        self.process.call(self.memory().shrink(workspace, endpoint, shrink)).await
     }
 }

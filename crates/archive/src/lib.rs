@@ -35,6 +35,7 @@ mod listing;
 mod notes;
 mod privacy;
 mod queries;
+mod refills;
 mod replays;
 mod states;
 mod storage;
@@ -52,13 +53,13 @@ use parking_lot::Mutex;
 use recadero_core::events::event_types::{EventTypes, PlansByType};
 use recadero_core::flow::gate::Gate;
 use recadero_core::flow::keyed_permits::KeyedPermits;
-use recadero_core::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::{ArchiveWork, Telemetry, TelemetryEvent};
 use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{ArchivePolicy, Limits, Plans};
-use recadero_core::store::Store;
 use recadero_core::store::archive::BlockCipher;
 use recadero_core::store::journal::{JournalStatus, JournalStore};
+use recadero_core::store::{self, Store};
 use tokio_util::sync::CancellationToken;
 
 use self::damage::DamagedFiles;
@@ -157,7 +158,7 @@ impl Archive {
     }
 
     /// Keeps the journals within their limit until `stop`. With an owner, it also writes and maintains files and advances
-    /// replays, and stores what waits before it returns.
+    /// replays and refills, and stores what waits before it returns.
     pub async fn run(&self, owner: Option<&dyn Owner>, stop: &CancellationToken) {
         // The store may have other data than in an earlier run.
         self.last_check.forget();
@@ -165,7 +166,7 @@ impl Archive {
         let writes = owner.is_some();
         let owned_work = async {
             if let Some(owner) = owner {
-                tokio::join!(biased; self.write(owner, &statuses), self.keep_house(owner), self.replay(owner));
+                tokio::join!(biased; self.write(owner, &statuses), self.keep_house(owner), self.replay(owner), self.feed(owner));
             }
         };
         stop.run_until_cancelled(async {
@@ -201,6 +202,27 @@ impl Archive {
 
     fn partitions(&self) -> impl Iterator<Item = Partition> + use<> {
         (0..self.parts.partitions).map(Partition)
+    }
+
+    fn partition_of(&self, workspace: &WorkspaceId) -> Partition {
+        Partition::of(workspace, self.parts.partitions)
+    }
+
+    /// Searches the owner's partitions for endpoints. A partition that fails is left to maintenance to report.
+    async fn find_among_own<F: Future<Output = store::Result<Vec<(WorkspaceId, EndpointId)>>>>(
+        &self,
+        owner: &dyn Owner,
+        search: impl Fn(Vec<Partition>) -> F,
+    ) -> Vec<(WorkspaceId, EndpointId)> {
+        let mine: Vec<_> = self.partitions().filter(|partition| owner.owns(*partition)).collect();
+        if let Ok(found) = search(mine.clone()).await {
+            return found;
+        }
+        let mut searches = Vec::new();
+        for partition in mine {
+            searches.push(search(vec![partition]));
+        }
+        futures_util::future::join_all(searches).await.into_iter().flatten().flatten().collect()
     }
 
     fn journal(&self) -> Result<&dyn JournalStore> {

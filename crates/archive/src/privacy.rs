@@ -111,6 +111,11 @@ impl Privacy {
         at_ms > self.payloads_until_ms
     }
 
+    /// The time from which they do.
+    pub fn payloads_since_ms(&self) -> u64 {
+        self.payloads_until_ms.saturating_add(1)
+    }
+
     /// The time from which entries can be left.
     pub fn since_ms(&self) -> u64 {
         self.all_until_ms + 1

@@ -110,7 +110,9 @@ impl Archive {
         loop {
             let search_at = Instant::now() + SEARCH_EVERY;
             let mut known = std::mem::take(&mut feeds);
-            for target in self.replaying(owner).await {
+            let store = &*self.parts.store;
+            // These are the running replays of either kind.
+            for target in self.find_among_own(owner, |some| async move { store.replaying(&some).await }).await {
                 let feed = known.remove(&target).unwrap_or_else(|| Feed::new(String::new()));
                 feeds.insert(target, feed);
             }
@@ -126,21 +128,6 @@ impl Archive {
                 }
             }
             tokio::time::sleep_until(search_at).await;
-        }
-    }
-
-    /// The endpoints with a running replay of either kind. A partition that fails is left to maintenance to report.
-    async fn replaying(&self, owner: &dyn Owner) -> Vec<(WorkspaceId, EndpointId)> {
-        let mine: Vec<_> = self.partitions().filter(|partition| owner.owns(*partition)).collect();
-        match self.parts.store.replaying(&mine).await {
-            Ok(running) => running,
-            Err(_) => {
-                let mut searches = Vec::new();
-                for partition in mine.chunks(1) {
-                    searches.push(self.parts.store.replaying(partition));
-                }
-                futures_util::future::join_all(searches).await.into_iter().flatten().flatten().collect()
-            }
         }
     }
 
@@ -161,7 +148,7 @@ impl Archive {
             return Ok(Step::Idle);
         }
         let Some(endpoint) = store.endpoint(workspace, id).await? else { return Ok(Step::Idle) };
-        if endpoint.status() != EndpointStatus::Enabled {
+        if endpoint.status() != EndpointStatus::Enabled || endpoint.spill.is_some() {
             return Ok(Step::Idle);
         }
         if replay.id != feed.replay_id {

@@ -20,7 +20,7 @@ use recadero_core::store::queued_event::QueuedEvent;
 use tokio::time::Instant;
 
 pub use self::lookups::{Lookup, in_batches};
-pub use self::walk::{EXAMINED_EVENTS_MAX, Walk, Wanted};
+pub use self::walk::{EXAMINED_EVENTS_MAX, FIRST_FILES, GROWTH, Walk, Wanted};
 use crate::Archive;
 use crate::coverage::{Coverage, is_erasure_needed};
 use crate::damage::SkippedPeriods;
@@ -239,9 +239,14 @@ impl<'a> View<'a> {
 
     /// Whether a read has skipped records from this time on that may yet become readable. An accepted loss is final.
     pub fn awaits_records_since(&self, at_ms: u64) -> bool {
+        self.awaits_records_in(&(at_ms..u64::MAX))
+    }
+
+    /// The same for a period.
+    pub fn awaits_records_in(&self, period: &Range<u64>) -> bool {
         let is_accepted =
             |gap: &Gap| self.coverage.lost_records.iter().any(|hole| hole.is_accepted && hole.period == *gap);
-        self.skipped_periods.gaps().iter().any(|gap| gap.until_ms >= at_ms && !is_accepted(gap))
+        self.skipped_periods.gaps().iter().any(|gap| gap.touches(period) && !is_accepted(gap))
     }
 
     /// The error for an event that was not found while something was skipped.

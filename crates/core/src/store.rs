@@ -103,6 +103,7 @@ pub mod replays;
 pub mod scans;
 #[cfg(any(test, feature = "testing"))]
 pub mod short_forms;
+pub mod spill;
 
 pub use admin::{AdminStore, erasure, hand_over, restore};
 pub use append::AppendStore;
@@ -115,6 +116,7 @@ pub use membership::MembershipStore;
 pub use outbox::OutboxStore;
 pub use queries::{QueryStore, history, notice_status, overview, queue_place, retrying_lane, search, seek};
 pub use replays::ReplayStore;
+pub use spill::SpillStore;
 
 pub use crate::observe::store_status::StoreError;
 
@@ -130,6 +132,7 @@ pub trait Store:
     + AdminStore
     + QueryStore
     + ReplayStore
+    + SpillStore
     + ErasureStore
     + OutboxStore
     + AuditStore
@@ -145,6 +148,7 @@ impl<S> Store for S where
         + AdminStore
         + QueryStore
         + ReplayStore
+        + SpillStore
         + ErasureStore
         + OutboxStore
         + AuditStore

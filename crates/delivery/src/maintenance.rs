@@ -37,11 +37,13 @@ use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::Partition;
+use recadero_core::memory_pressure::is_near_pressure;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::maintenance::{MaintenanceStep, PartitionStats};
+use recadero_core::store::spill::Spillable;
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
 
@@ -121,6 +123,7 @@ async fn run_rounds(
         sweep_rest: SweepRest::default(),
         swept_in_advance: 0,
         is_filling: false,
+        is_near_pressure: false,
         suppressed_notices: None,
     };
     let mut full_round_at = clock.monotonic();
@@ -166,6 +169,7 @@ struct Maintenance {
     swept_in_advance: u64,
     /// Whether the memory usage without loans is above [`HURRY_ABOVE_PERMILLE`].
     is_filling: bool,
+    is_near_pressure: bool,
     memory: Memory,
     moves: Moves,
     urgency: Urgency,
@@ -195,6 +199,7 @@ impl Maintenance {
         // None of the following depends on another. Each reports its own failures, or the store does.
         let usage = self.components.store.memory_usage().await?;
         self.is_filling = self.memory.permille_without_loans(usage) > HURRY_ABOVE_PERMILLE;
+        self.is_near_pressure = is_near_pressure(usage.fullest);
         if let Ok(urgency) = self.memory.relieve(usage).await {
             self.urgency = urgency;
         }
@@ -329,6 +334,7 @@ impl Maintenance {
         if !step.ready.is_empty() {
             self.waker.notify_ready(std::mem::take(&mut step.ready));
         }
+        self.begin_spills(&step.spillable).await;
         if work == Work::Due {
             late_backlogs::look(&self.components, &self.policy, &step.late).await;
         }
@@ -350,6 +356,13 @@ impl Maintenance {
             }
         }
         Ok((step.next, step.visited))
+    }
+
+    /// After an error, the next visit finds the endpoint again.
+    async fn begin_spills(&self, spillable: &[Spillable]) {
+        for it in spillable.iter().filter(|it| it.is_due(self.is_near_pressure)) {
+            let _ = self.components.store.begin_spill(&it.workspace, &it.endpoint).await;
+        }
     }
 
     /// Updates the gauges. Returns whether they cover all partitions of this process, and all nodes.

@@ -25,6 +25,7 @@ mod membership;
 mod outbox;
 mod queries;
 mod replays;
+mod spill;
 mod state;
 
 use std::sync::Arc;

@@ -339,11 +339,15 @@ impl RedisStore {
         let (expectation, expected) = self.identities.expect_appends(self.partition(workspace));
         let ids = events.iter().map(EventId::to_string).collect();
         let resend = Resend { are_dropped: from == ResendFrom::Dropped, ids, expectation };
+        let nothing = ResendResult { done: vec![false; events.len()], ..ResendResult::default() };
         let Some(reply) = self.run_on_lanes(workspace, endpoint, &resend).await? else {
-            return Ok(ResendResult { done: vec![false; events.len()], ready: Vec::new() });
+            return Ok(nothing);
         };
+        if reply.is_spilled {
+            return Ok(ResendResult { is_spilled: true, ..nothing });
+        }
         self.identities.note_append(expected, reply.appends);
-        Ok(ResendResult { done: reply.done, ready: reply.ready })
+        Ok(ResendResult { done: reply.done, ready: reply.ready, is_spilled: false })
     }
 
     async fn stored_routing(&self, workspace: &WorkspaceId, only_adds: bool) -> Result<RoutingReply> {

@@ -83,6 +83,7 @@ mod replication;
 mod scans;
 mod schema;
 mod scripts;
+mod spill;
 
 use crate::connection::Connection;
 use std::collections::BTreeSet;

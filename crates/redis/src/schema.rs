@@ -42,7 +42,6 @@ pub(super) mod texts;
 
 use bytes::Bytes;
 use recadero_core::process::clock::millis;
-use recadero_core::reporting::drop_warnings::expiry_warning_after_ms;
 use recadero_core::settings::found_pace::provoked_for;
 use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
@@ -95,6 +94,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("visits", "sorted set", "endpoints, by the time at which maintenance is due, in ms; see maintenance/visits.lua"),
     ("releasing", "set", "endpoints to which a new plan or rate of their workspace has to be applied"),
     ("replaying", "set", "endpoints with a running replay"),
+    ("spilled", "set", "endpoints whose backlog continues in the archive; see spill/spill.lua"),
     ("borrowers", "hash", "endpoints beyond the plain limits; see memory_pressure/borrowing.lua"),
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),
     ("journal", "list", "records that wait for the archive; see journal/journal.lua"),
@@ -174,8 +174,11 @@ record! {
         has_reports: u8,
         /// 1 if endpoints that are behind can lose events to memory pressure.
         evict_behind: u8,
-        /// How long after a drop the owner is warned that the event expires.
-        expiry_warning_after_ms: u64,
+        /// How long the archive keeps events, or 0 if it holds no backlogs.
+        archived_ms: u64,
+        /// The fields of `ArchivePolicy`.
+        extends_backlog_age: u8,
+        extends_dropped_retention: u8,
         /// The waits before a disabled endpoint is probed, in ms, separated by spaces.
         recovery_waits_ms: String,
         /// The plan of a workspace whose plan was never set.
@@ -205,6 +208,8 @@ record! {
         counted_failures: u32,
         /// 1 if the record `health` restricts the attempts of the endpoint, or awaits a delivery.
         is_restricted: u8,
+        /// The lowest number of an event that waits only in the archive, or 0.
+        spilled_from: u64,
     }
 }
 
@@ -275,6 +280,9 @@ record! {
         full_warned_ms: u64,
         /// The events that were deleted to make room since the last visit of maintenance.
         overflowed: u64,
+        /// Further fields of `BacklogWarnings`.
+        reminded_ms: u64,
+        aging_warned_ms: u64,
     }
 }
 
@@ -551,6 +559,8 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
 /// The record `policy`.
 pub(super) fn policy_argument(policy: &Policy, archives: bool, has_reports: bool) -> Bytes {
     let limits = &policy.limits;
+    // Backlogs continue in the archive from the same format on that has reports.
+    let archive = policy.archive.filter(|archive| archive.holds_backlogs && has_reports);
     PolicyRecord {
         lease_ms: millis(policy.timeout + LEASE_MARGIN),
         lease_renewal_ms: millis(LEASE_RENEWAL),
@@ -573,7 +583,9 @@ pub(super) fn policy_argument(policy: &Policy, archives: bool, has_reports: bool
         archives: archives.into(),
         has_reports: has_reports.into(),
         evict_behind: policy.evict_behind.into(),
-        expiry_warning_after_ms: expiry_warning_after_ms(limits.dropped_retention),
+        archived_ms: archive.map_or(0, |archive| millis(archive.retention)),
+        extends_backlog_age: archive.is_some_and(|archive| archive.extends_backlog_age).into(),
+        extends_dropped_retention: archive.is_some_and(|archive| archive.extends_dropped_retention).into(),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),
         default_plan: policy.plans.default.clone(),
         entitled_plans: policy.plans.entitled.iter().fold("\n".to_owned(), |plans, plan| plans + plan + "\n"),

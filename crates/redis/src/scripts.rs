@@ -75,7 +75,7 @@ pub(crate) struct Declarations {
 /// The name of a script's file, and the script.
 pub(crate) type Listed = (&'static str, fn() -> &'static Script);
 
-const SUBJECTS: [&[Listed]; 16] = [
+const SUBJECTS: [&[Listed]; 17] = [
     crate::admin::scripts::ALL,
     crate::append::scripts::ALL,
     crate::audit::scripts::ALL,
@@ -92,6 +92,7 @@ const SUBJECTS: [&[Listed]; 16] = [
     crate::queries::scripts::ALL,
     crate::replays::scripts::ALL,
     crate::scans::scripts::ALL,
+    crate::spill::scripts::ALL,
 ];
 
 /// All scripts as Redis gets them, each with the name of its file.

@@ -381,6 +381,7 @@ impl Sink for LogSink {
             | TelemetryEvent::EgressOutages { .. }
             | TelemetryEvent::PartitionsPolled { .. }
             | TelemetryEvent::ArchiveBacklog { .. }
+            | TelemetryEvent::ArchivedBacklogs { .. }
             | TelemetryEvent::ArchiveState { .. }
             | TelemetryEvent::Archived { .. }
             | TelemetryEvent::Memory { .. }

@@ -465,6 +465,7 @@ impl Sink for Metrics {
             | TelemetryEvent::Appended { .. } => {}
             TelemetryEvent::ArchiveBacklog { .. }
             | TelemetryEvent::Archived { .. }
+            | TelemetryEvent::ArchivedBacklogs { .. }
             | TelemetryEvent::ArchiveLost { .. }
             | TelemetryEvent::ArchiveState { .. }
             | TelemetryEvent::ArchiveFailed { .. } => self.archive.record(event),

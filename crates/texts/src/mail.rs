@@ -27,6 +27,8 @@ texts! {
                 Occasion::Behind => { en: "Webhook falling behind", es: "Webhook con retraso" }
                 Occasion::Delayed => { en: "Webhook is behind", es: "Webhook atrasado" }
                 Occasion::Filling => { en: "Webhook queue filling up", es: "La cola del webhook se está llenando" }
+                Occasion::Waiting => { en: "Webhook still disabled", es: "El webhook sigue deshabilitado" }
+                Occasion::Aging => { en: "Queued events expire soon", es: "Los eventos en cola caducan pronto" }
                 Occasion::Evicted => { en: "Webhook missing events", es: "Webhook con eventos eliminados" }
                 Occasion::Swallowed => { en: "Webhook missing events", es: "Webhook con eventos que no llegan" }
             }
@@ -97,6 +99,16 @@ texts! {
                          may have to delete the oldest events.",
                     es: "El {at}, la cola de este webhook de {workspace} superaba la mitad. Si se llena, podríamos \
                          eliminar los eventos más antiguos.",
+                }
+                Occasion::Waiting => {
+                    en: "This webhook in {workspace} is still disabled, and its events have been waiting for days.",
+                    es: "Este webhook de {workspace} sigue deshabilitado y sus eventos llevan días en espera.",
+                }
+                Occasion::Aging => {
+                    en: "The oldest events of this webhook in {workspace} have waited for almost {kept_for}. After that, \
+                         we drop them.",
+                    es: "Los eventos más antiguos de este webhook de {workspace} llevan casi {kept_for} en espera. \
+                         Después los descartaremos.",
                 }
                 Occasion::Evicted => {
                     en: "We ran out of room for the events of this webhook in {workspace}. On {at}, we began to delete \

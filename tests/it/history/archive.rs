@@ -13,6 +13,7 @@ mod identity;
 mod ledger;
 pub mod on_virtual_time;
 mod privacy;
+mod spill;
 
 use std::path::{Path, PathBuf};
 

@@ -32,6 +32,7 @@ mod journal;
 mod lua_bugs;
 mod profile;
 mod slow_time;
+mod spill;
 
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
@@ -69,9 +70,15 @@ fn policy(profile: Profile, seed: u64) -> Policy {
         (Profile::Moves, _) => (30, 4_000),
         _ => (12, 1_800),
     };
+    let mut archive = ArchivePolicy::default();
+    if profile == Profile::Spill {
+        archive.holds_backlogs = true;
+        archive.retention = 90 * MINUTE;
+        archive.extends_backlog_age = seed % 3 != 2;
+    }
     Policy {
         timeout_max: profile.has_timeouts().then_some(MINUTE),
-        archive: profile.has_archive().then(ArchivePolicy::default),
+        archive: profile.has_archive().then_some(archive),
         backlog_borrow: profile == Profile::Borrowing,
         memory_max: (profile == Profile::Borrowing).then_some(1 << 30),
         retry_delays: vec![MINUTE / 2, MINUTE],
@@ -216,6 +223,17 @@ const JOURNAL_RESULTS: &[&str] = &[
     "archived Some([LaneId",
 ];
 
+/// The same for a run in which backlogs spill.
+const SPILL_RESULTS: &[&str] = &[
+    "spillable: [Spillable",
+    "refilled None",
+    "absent: 0, ready: [LaneId",
+    "absent: 2",
+    "shrunk 2",
+    "is_spilled: true",
+    "cause: Some(Aging)",
+];
+
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).unwrap_or_default();
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
@@ -324,6 +342,16 @@ async fn the_stores_agree_on_moves() {
 #[tokio::test]
 async fn the_stores_agree_on_journals() {
     assert_stores_agree(Run::new(Profile::Archive, 400, OPS / 2), JOURNAL_RESULTS).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_spilled_backlogs() {
+    let mut missing = SPILL_RESULTS.to_vec();
+    for seed in Profile::Spill.seeds().take(2) {
+        missing = compare_stores(Run::new(Profile::Spill, seed, OPS / 2), &missing).await;
+    }
+    assert_eq!(missing, [] as [&str; 0], "these results never occurred");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

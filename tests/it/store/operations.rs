@@ -153,6 +153,7 @@ async fn every_store_operation_is_reported() {
     let part = journal.read_journal(partition).await.expect("read_journal");
     journal.trim_journal(partition, &part, 1).await.expect("trim_journal");
     journal.cut_journal(partition, 0).await.expect("cut_journal");
+    store.begin_spill(&workspace, &endpoint).await.expect("begin_spill");
 
     // Deliverers.
     store.heartbeat(Some("one")).await.expect("heartbeat");

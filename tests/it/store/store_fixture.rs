@@ -412,6 +412,7 @@ async fn sum_of_steps(
         step.dropped.into_iter().for_each(|dropped| dropped.add_to(&mut round.dropped));
         round.ready.extend(step.ready);
         round.late.extend(step.late);
+        round.spillable.extend(step.spillable);
         round.expiring_certificates.extend(step.expiring_certificates);
         round.eviction_candidates.extend(step.eviction_candidates);
         round.memory.extend(step.memory);

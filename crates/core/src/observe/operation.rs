@@ -128,6 +128,8 @@ names! {
         Replaying = "replaying",
         /// Append delivered or dropped events again.
         Resend = "resend",
+        /// Begin a spill, read it, or move events between the lanes and the archive.
+        Spill = "spill",
         /// Find the events that can be resent.
         Resendable = "resendable",
         /// Put dropped events back into their lanes.

@@ -385,12 +385,18 @@ pub enum TelemetryEvent<'a> {
     /// What waits for the archive in all partitions.
     ArchiveBacklog {
         bytes: u64,
-        /// The size at which records are given up.
+        /// The size at which the intake waits.
         bytes_max: u64,
         /// How long the oldest record has waited.
         lag: Duration,
         /// Whether routers wait for the writer.
         holds_intake: bool,
+    },
+    /// The events that wait only in the archive, for the endpoints of this process's partitions.
+    ArchivedBacklogs {
+        events: u64,
+        /// The longest time for which an endpoint has had room, and has got none of them.
+        stall: Duration,
     },
     /// Records were stored in the archive.
     Archived { records: u64 },

@@ -10,11 +10,14 @@ use crate::process::clock::{HOUR_MS, millis};
 /// The shortest time between two warnings of the same kind about an endpoint.
 pub const DROP_WARNING_INTERVAL_MS: u64 = 24 * HOUR_MS;
 
+/// The owner is warned at most this long before events expire.
+pub const EXPIRY_WARNING_MS_MAX: u64 = 24 * HOUR_MS;
+
 /// How long after a drop the owner is warned that the event expires: a day before it does, or after two thirds of a
 /// shorter retention.
 pub fn expiry_warning_after_ms(retention: Duration) -> u64 {
     let retention_ms = millis(retention);
-    retention_ms - (retention_ms / 3).min(24 * HOUR_MS)
+    retention_ms - (retention_ms / 3).min(EXPIRY_WARNING_MS_MAX)
 }
 
 /// What an endpoint remembers of its warnings. Times are Unix milliseconds.

@@ -111,6 +111,8 @@ names! {
         Delayed = "delayed",
         Filling = "filling",
         Behind = "behind",
+        Waiting = "waiting",
+        Aging = "aging",
     }
     with all, parse;
 }
@@ -121,8 +123,8 @@ impl WarningCause {
             Self::Quota => WarningReason::Quota,
             Self::Certificate => WarningReason::Certificate,
             Self::Drops | Self::Full | Self::Lost | Self::Evicted | Self::Swallowed => WarningReason::Dropped,
-            Self::Expiring => WarningReason::Expiring,
-            Self::Delayed | Self::Filling | Self::Behind => WarningReason::Behind,
+            Self::Expiring | Self::Aging => WarningReason::Expiring,
+            Self::Delayed | Self::Filling | Self::Behind | Self::Waiting => WarningReason::Behind,
         }
     }
 }

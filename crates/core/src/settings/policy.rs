@@ -100,6 +100,11 @@ pub struct ArchivePolicy {
     pub buffer_bytes: u64,
     /// Which events are kept.
     pub events: ArchivedEvents,
+    /// Whether [backlogs continue](crate::store::spill) in it. No option sets this, and it needs storage format 9.
+    pub holds_backlogs: bool,
+    /// Whether events then wait, and dropped ones are kept, for as long as it keeps them. An operator's own limit wins.
+    pub extends_backlog_age: bool,
+    pub extends_dropped_retention: bool,
 }
 
 /// Which events the archive keeps (`RECADERO_ARCHIVE_EVENTS`).
@@ -118,6 +123,9 @@ impl Default for ArchivePolicy {
             interval: Duration::from_secs(60),
             buffer_bytes: 256 << 20,
             events: ArchivedEvents::Routed,
+            holds_backlogs: false,
+            extends_backlog_age: true,
+            extends_dropped_retention: true,
         }
     }
 }
@@ -232,11 +240,11 @@ pub struct Limits {
     pub backlog_events: u64,
     /// Maximum total size of the bodies of waiting and dropped events, in bytes.
     pub backlog_bytes: u64,
-    /// How long an event can wait.
+    /// How long an event can wait, unless the [archive extends that](crate::store::spill::BacklogRules).
     pub backlog_age: Duration,
     /// How many dropped events are kept for resending.
     pub dropped_events: u64,
-    /// How long a dropped event is kept for resending.
+    /// How long a dropped event is kept for resending, with the same exception.
     pub dropped_retention: Duration,
     /// Maximum number of complete rows in the attempts log, and of older failures.
     pub log_attempts: u64,

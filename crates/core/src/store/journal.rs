@@ -382,8 +382,8 @@ pub struct JournalEnd {
 
 /// Events from the archive for an endpoint.
 ///
-/// The request is refused if the endpoint does not exist, or if the workspace has had another erasure. With a replay, it
-/// is also refused if the version is not the next one, or if events wait and these would exceed the [`replay_room`].
+/// The request is refused if the endpoint does not exist, if it spills, or if the workspace has had another erasure. With a
+/// replay, it is also refused if the version is not the next one, or if events wait and these would exceed the [`replay_room`].
 #[derive(Clone, Debug)]
 pub struct ArchivedResend {
     /// The events, each with its `original_seq`. Without a replay, one is left out while a resent copy of it waits.

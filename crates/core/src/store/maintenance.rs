@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use super::Result;
 use super::dropped_events::DroppedEvents;
 use super::moves::MoveStep;
+use super::spill::Spillable;
 use crate::attempts::endpoint_status::EndpointStatus;
 use crate::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use crate::memory_pressure::EvictionCandidate;
@@ -144,6 +145,8 @@ pub struct MaintenanceStep {
     pub paced_endpoints: u64,
     /// The endpoints whose late backlog is due for a look.
     pub late: Vec<(WorkspaceId, EndpointId)>,
+    /// The endpoints that would free memory if they spilled.
+    pub spillable: Vec<Spillable>,
     /// The endpoints whose client certificate expires soon. Each certificate is reported once, with a notice to the owner.
     pub expiring_certificates: Vec<(WorkspaceId, EndpointId)>,
     /// The endpoints of this step whose events can be evicted. They store event bodies, and are behind or inactive:

@@ -131,7 +131,7 @@ pub trait QueryStore: Send + Sync {
         limit: usize,
     ) -> Result<History>;
 
-    /// Returns those of some ascending numbers whose events are in a lane. Callers pass at most
+    /// Returns those of some ascending numbers whose events are in a lane or spilled. Callers pass at most
     /// [`PAGE_ROWS_MAX`](super::PAGE_ROWS_MAX).
     async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>>;
 

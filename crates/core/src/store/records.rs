@@ -13,6 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::secrecy::{ShownResponse, Unmasked, UrlPart};
+use super::spill::{BacklogRules, Spill};
 use crate::attempts::attempt::{ConnectTimes, Outcome, SuccessRule};
 use crate::attempts::batch::{BatchLabel, BatchLimits, BatchVerdict};
 use crate::attempts::endpoint_status::EndpointStatus;
@@ -284,8 +285,11 @@ pub struct Endpoint {
     pub health: Health,
     /// When only one lane may make attempts: when its next one is due, in Unix milliseconds. `None` while it is in progress.
     pub next_probe_ms: Option<u64>,
-    /// The number of events in its lanes, including current ones.
+    /// The number of events that wait, including current and spilled ones.
     pub backlog_events: u64,
+    /// Those that wait only in the archive.
+    pub spill: Option<Spill>,
+    pub rules: BacklogRules,
     /// When the oldest of these events was received, in Unix milliseconds.
     pub oldest_ms: Option<u64>,
     /// The last attempt, unless it is older than the maximum age of the log. Skipped events and test events do not count.
@@ -343,6 +347,11 @@ impl DroppedSummary {
 const OVERDUE_AFTER_MS: u64 = 2_000;
 
 impl Endpoint {
+    /// Whether its backlog can continue in the archive, so that only the age limits it.
+    pub fn spills(&self) -> bool {
+        self.rules.may_spill || self.spill.is_some()
+    }
+
     /// Whether its next attempt should have begun. An egress outage concerns such endpoints.
     pub fn is_overdue(&self, now_ms: u64) -> bool {
         let (EndpointStatus::Enabled, Some(oldest_ms)) = (self.status(), self.oldest_ms) else { return false };
@@ -679,4 +688,6 @@ pub struct ResendResult {
     pub done: Vec<bool>,
     /// Lanes that became ready.
     pub ready: Vec<LaneId>,
+    /// Whether the endpoint [spills](super::spill), so that nothing was resent.
+    pub is_spilled: bool,
 }

@@ -16,7 +16,7 @@ use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::journal::{REPLAY_BACKLOG_MAX, replay_room};
-use recadero_core::store::records::ResendFrom;
+use recadero_core::store::records::{Endpoint, ResendFrom};
 use recadero_core::store::replays::pacer::{ReplayPacer, expiry_margin_ms, is_small};
 use recadero_core::store::replays::{Replay, ReplayState};
 use tokio::time::Instant;
@@ -87,7 +87,7 @@ impl Feed {
             return Ok(false);
         };
         let Some(endpoint) = store.endpoint(workspace, id).await? else { return Ok(false) };
-        if endpoint.status() != EndpointStatus::Enabled {
+        if endpoint.status() != EndpointStatus::Enabled || endpoint.spill.is_some() {
             return Ok(false);
         }
         if replay.version != self.version {
@@ -101,7 +101,7 @@ impl Feed {
             return Ok(true);
         }
 
-        self.read_ahead(replays, workspace, id, &replay).await?;
+        self.read_ahead(replays, workspace, &endpoint, &replay).await?;
         let mut urgent = self.urgent_events(&replay, replays.components.clock.unix_ms());
         if Instant::now() < self.urgent_at {
             urgent = urgent.min(window_max.saturating_sub(endpoint.backlog_events) as usize);
@@ -118,7 +118,7 @@ impl Feed {
             return Ok(true);
         }
 
-        let resent = resend(replays, workspace, id, &events).await?;
+        let Some(resent) = resend(replays, workspace, id, &events).await? else { return Ok(false) };
         self.pacer.record_step(resent);
         self.version += 1;
         self.pause = PAUSE_MIN;
@@ -140,10 +140,10 @@ impl Feed {
         &mut self,
         replays: &Replays,
         workspace: &WorkspaceId,
-        id: &EndpointId,
+        endpoint: &Endpoint,
         replay: &Replay,
     ) -> Result<()> {
-        let retention = replays.limits.dropped_retention;
+        let (id, retention) = (&endpoint.id, endpoint.rules.dropped_retention);
         let patience_ms = millis(retention).saturating_sub(expiry_margin_ms(retention));
         for _ in 0..UPCOMING_EVENTS / STEP_EVENTS_MAX {
             if self.has_read_all || self.upcoming.len() >= UPCOMING_EVENTS {
@@ -169,18 +169,26 @@ impl Feed {
     }
 }
 
-/// Adds events to their lanes. Returns how many of them the store still had.
-async fn resend(replays: &Replays, workspace: &WorkspaceId, endpoint: &EndpointId, events: &[Upcoming]) -> Result<u64> {
+/// Adds events to their lanes. Returns how many of them the store still had, or `None` if the endpoint has begun to spill.
+async fn resend(
+    replays: &Replays,
+    workspace: &WorkspaceId,
+    endpoint: &EndpointId,
+    events: &[Upcoming],
+) -> Result<Option<u64>> {
     let mut count = 0;
     // Events of different sources need different calls, which keep their order.
     for events in events.chunk_by(|one, other| one.from == other.from) {
         let ids: Vec<EventId> = events.iter().map(|event| event.id.clone()).collect();
         let resent = replays.components.store.resend(workspace, endpoint, events[0].from, &ids).await?;
+        if resent.is_spilled {
+            return Ok(None);
+        }
         replays.waker.notify_ready(resent.ready);
         count += resent.done.into_iter().filter(|done| *done).count() as u64;
     }
     if count > 0 {
         replays.components.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id: None });
     }
-    Ok(count)
+    Ok(Some(count))
 }

@@ -14,6 +14,7 @@ use recadero_core::store::records::{
 };
 use recadero_core::store::restore::{RestoreRequest, RestoreStep};
 use recadero_core::store::scans::{Discard, Enabling};
+use recadero_core::store::spill::BacklogRules;
 use recadero_core::store::{AdminStore, Result};
 
 use super::MemoryStore;
@@ -45,7 +46,7 @@ impl AdminStore for MemoryStore {
         state.outbox_of(id).delete_recipients(id);
         let workspace = state.workspaces.get_mut(id).filter(|workspace| workspace.exists());
         let Some(workspace) = workspace else { return Ok(None) };
-        let dropped = workspace.endpoints.values().map(|endpoint| endpoint.backlog_events).sum();
+        let dropped = workspace.endpoints.values().map(EndpointState::waiting_events).sum();
         workspace.endpoints.clear();
         workspace.creation_order.clear();
         workspace.external_ids.clear();
@@ -82,6 +83,8 @@ impl AdminStore for MemoryStore {
         let holder = config.external_id.as_ref().and_then(|external_id| workspace_state.external_ids.get(external_id));
         let is_taken = holder.is_some_and(|holder| holder != id);
         let default_rate = workspace_state.record.as_ref().and_then(|record| record.rate);
+        let retention = workspace_state.record.as_ref().map(|record| record.retention).unwrap_or_default();
+        let rules = BacklogRules::of(policy, retention, config.format.is_chat());
         if let Some(endpoint) = workspace_state.endpoints.get_mut(id) {
             if *endpoint.config == *config {
                 return Ok(PutResult::Done);
@@ -92,13 +95,14 @@ impl AdminStore for MemoryStore {
             if is_taken {
                 return Ok(PutResult::ExternalIdTaken);
             }
-            if !endpoint.generations.change_lanes(config.lanes, endpoint.last_seq + 1) {
+            if !endpoint.generations.change_lanes(config.lanes, endpoint.cursor() + 1) {
                 return Ok(PutResult::Draining);
             }
             if let Some(previous) = &endpoint.config.external_id {
                 workspace_state.external_ids.remove(previous);
             }
             endpoint.end_empty_generations(&mut operation);
+            endpoint.rules = rules;
             let has_new_url = endpoint.config.url != config.url;
             endpoint.configure(config, default_rate, &mut operation);
             if has_new_url {
@@ -118,7 +122,7 @@ impl AdminStore for MemoryStore {
             return Ok(PutResult::ExternalIdTaken);
         } else {
             let is_paused = !policy.plans.includes_webhooks(workspace_state.plan());
-            let mut endpoint = EndpointState::new(workspace.clone(), id.clone(), config.clone(), is_paused);
+            let mut endpoint = EndpointState::new(workspace.clone(), id.clone(), config.clone(), is_paused, rules);
             let unverified = config.unverified.then_some(DisableReason::Unverified);
             let reason = unverified.or(config.starts_disabled.then_some(DisableReason::Manual));
             endpoint.disabled = reason.map(|reason| Disabled { reason, at_ms: now_ms });
@@ -145,7 +149,7 @@ impl AdminStore for MemoryStore {
         changed.error_quota.failures.remove_endpoint(endpoint);
         changed.raise_routing_version(now_ms);
         changed.is_kept_for_recipients = has_recipients;
-        Ok(Some(deleted.backlog_events))
+        Ok(Some(deleted.waiting_events()))
     }
 
     async fn restore(
@@ -191,6 +195,7 @@ impl AdminStore for MemoryStore {
             let now_ms = operation.now_ms;
             let has_no_lease = |lane: &Lane| !lane.is_leased(now_ms);
             endpoint.drop_events(DropReason::Discarded, &mut operation, |_| true, has_no_lease);
+            endpoint.discard_spilled(&mut operation);
         }
         endpoint.enable(EnableReason::Manual, &mut operation);
         Ok(Some(Enabling { change: StatusChange::Status, discarded: operation.dropped_count(), is_pending: false }))
@@ -219,8 +224,11 @@ impl AdminStore for MemoryStore {
     ) -> Result<ResendResult> {
         let mut state = self.lock();
         let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else {
-            return Ok(ResendResult { done: vec![false; events.len()], ready: Vec::new() });
+            return Ok(ResendResult { done: vec![false; events.len()], ..ResendResult::default() });
         };
+        if endpoint.spilled.is_some() {
+            return Ok(ResendResult { done: vec![false; events.len()], ready: Vec::new(), is_spilled: true });
+        }
         let mut result = ResendResult::default();
         for id in events {
             if from == ResendFrom::Kept && endpoint.has_resent_event(id) {
@@ -299,6 +307,7 @@ fn set_record(state: &mut State, workspace: &WorkspaceId, record: &Workspace) {
     for endpoint in workspace.endpoints.values_mut() {
         let is_resumed = endpoint.is_paused && !is_paused;
         endpoint.is_paused = is_paused;
+        endpoint.rules = BacklogRules::of(operation.policy, record.retention, endpoint.config.format.is_chat());
         if is_resumed {
             endpoint.release_lanes(&mut operation, Lane::is_held);
         }

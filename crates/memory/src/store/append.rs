@@ -89,7 +89,7 @@ impl Appender for MemoryStore {
         for (workspace, endpoint) in endpoints {
             let workspace = workspaces.get_mut(workspace);
             if let Some(endpoint) = workspace.and_then(|workspace| workspace.endpoints.get_mut(endpoint)) {
-                if endpoint.exceeds_slack(operation.policy) {
+                if endpoint.exceeds_slack(operation.policy) && !endpoint.spill_if_large(&operation) {
                     enforce_limits(endpoint, &mut operation);
                 }
                 endpoint.end_empty_generations(&mut operation);
@@ -161,7 +161,8 @@ fn append_event(
     for lane in &event.lanes {
         let Some(endpoint) = workspace.endpoints.get_mut(&lane.endpoint) else { continue };
         recipients.push((lane.endpoint.clone(), endpoint.last_seq + 1));
-        if !endpoint.append(lane, event.queued_event(operation.now_ms), operation.now_ms) {
+        let now_ms = operation.now_ms;
+        if endpoint.append_spilled(now_ms) || !endpoint.append(lane, event.queued_event(now_ms), now_ms) {
             continue;
         }
         let has_permit = appended.pre_leases.len() < permits.count;

@@ -213,6 +213,9 @@ impl JournalStore for MemoryStore {
             return Ok(None);
         }
         let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
+        if endpoint.spilled.is_some() {
+            return Ok(None);
+        }
         if let Some(replay) = &request.replay {
             let (events_max, bytes_max) = replay_room(&operation.policy.limits);
             let events = endpoint.backlog_events + request.events.len() as u64;

@@ -64,6 +64,7 @@ impl MaintenanceStore for MemoryStore {
                     step.expiring_certificates.push((endpoint.workspace.clone(), endpoint.id.clone()));
                 }
                 let age_ms = endpoint.oldest_ms().map_or(0, |oldest_ms| operation.now_ms.saturating_sub(oldest_ms));
+                step.spillable.extend(endpoint.spillable(&operation.policy.limits, age_ms));
                 step.oldest_ms = step.oldest_ms.max(age_ms);
                 if endpoint.status() == EndpointStatus::Enabled {
                     step.oldest_enabled_ms = step.oldest_enabled_ms.max(age_ms);
@@ -96,9 +97,7 @@ impl MaintenanceStore for MemoryStore {
         }
         let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
         let inactive = endpoint.filter(|(endpoint, _)| endpoint.is_inactive());
-        Ok(inactive
-            .map(|(endpoint, operation)| evict(endpoint, bytes, operation, EndpointState::delete_oldest))
-            .unwrap_or_default())
+        Ok(inactive.map(|(endpoint, operation)| evict_under_pressure(endpoint, bytes, operation)).unwrap_or_default())
     }
 
     async fn evict_behind(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
@@ -110,9 +109,7 @@ impl MaintenanceStore for MemoryStore {
         let endpoint = endpoint.filter(|(it, operation)| {
             it.is_inactive() || it.is_behind_or_postponed(operation.policy, operation.now_ms)
         });
-        Ok(endpoint
-            .map(|(endpoint, operation)| evict(endpoint, bytes, operation, EndpointState::delete_oldest))
-            .unwrap_or_default())
+        Ok(endpoint.map(|(endpoint, operation)| evict_under_pressure(endpoint, bytes, operation)).unwrap_or_default())
     }
 
     async fn may_borrow(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
@@ -135,6 +132,9 @@ impl MaintenanceStore for MemoryStore {
         let Some((endpoint, operation)) = state.change_endpoint(&borrower.workspace, &borrower.endpoint) else {
             return Ok(Evicted::default());
         };
+        if endpoint.spill_if_large(&operation) {
+            return Ok(Evicted::default());
+        }
         Ok(evict(endpoint, bytes, operation, EndpointState::delete_borrowed))
     }
 
@@ -215,7 +215,7 @@ impl MaintenanceStore for MemoryStore {
 /// Enforces the limits on age.
 fn expire(endpoint: &mut EndpointState, retention: Retention, operation: &mut Operation<'_>) {
     let (now_ms, policy) = (operation.now_ms, operation.policy);
-    let max_age_ms = millis(policy.limits.backlog_age);
+    let max_age_ms = millis(endpoint.rules.age);
     let restored_ms = endpoint.dropped_list.restored_ms;
     let is_expired = |event: &QueuedEvent| event.at_ms.max(restored_ms).saturating_add(max_age_ms) <= now_ms;
     let may_send = endpoint.may_send();
@@ -225,7 +225,7 @@ fn expire(endpoint: &mut EndpointState, retention: Retention, operation: &mut Op
     };
     endpoint.drop_events(DropReason::BacklogAge, operation, is_expired, may_head_expire);
     operation.ready.retain(|lane| !endpoint.lanes.get(lane).is_some_and(Lane::is_idle));
-    endpoint.expire_dropped(now_ms, millis(policy.limits.dropped_retention));
+    endpoint.expire_dropped(now_ms, millis(endpoint.rules.dropped_retention));
     endpoint.warn_of_expiring_drops(operation);
     let log_age_ms = millis(retention.log_age(policy.limits.log_age));
     endpoint.attempts_log.expire(now_ms, log_age_ms);
@@ -288,6 +288,14 @@ fn delete_ended_lanes(endpoint: &mut EndpointState, now_ms: u64, policy: &Policy
         list.delivered_seq = deleted_lanes.map(|lane| lane.delivered_seq).fold(list.delivered_seq, u64::max);
     }
     endpoint.lanes.retain(|id, _| !deleted.contains(&id.generation));
+}
+
+fn evict_under_pressure(endpoint: &mut EndpointState, bytes: u64, operation: Operation<'_>) -> Evicted {
+    match endpoint.spills() {
+        true if endpoint.has_many_dropped() => evict(endpoint, bytes, operation, EndpointState::delete_oldest_dropped),
+        true => Evicted::default(),
+        false => evict(endpoint, bytes, operation, EndpointState::delete_oldest),
+    }
 }
 
 /// Deletes the oldest events until their bodies have this many bytes, and warns the owner.

@@ -53,8 +53,8 @@ impl QueryStore for MemoryStore {
         let stats = state.stats(&partitions);
         let endpoints = || state.workspaces.values().flat_map(|workspace| workspace.endpoints.values());
         let key = |endpoint: &EndpointState| (endpoint.workspace.clone(), endpoint.id.clone());
-        let largest = endpoints().filter(|endpoint| endpoint.backlog_events > 0);
-        let largest = largest.map(|endpoint| (Reverse(endpoint.backlog_events), key(endpoint)));
+        let largest = endpoints().filter(|endpoint| endpoint.waiting_events() > 0);
+        let largest = largest.map(|endpoint| (Reverse(endpoint.waiting_events()), key(endpoint)));
         let oldest = endpoints().filter_map(|endpoint| Some((endpoint.oldest_ms()?, key(endpoint))));
         Ok(Overview {
             is_incomplete: false,
@@ -211,7 +211,9 @@ impl QueryStore for MemoryStore {
         let has = |lane: &Lane, seq: &u64| {
             lane.queue.contains_key(seq) || lane.current.as_ref().is_some_and(|current| current.seq == *seq)
         };
-        Ok(numbers.iter().copied().filter(|seq| endpoint.lanes.values().any(|lane| has(lane, seq))).collect())
+        let spilled = endpoint.cursor() + 1..=endpoint.last_seq;
+        let waits = |seq: &u64| spilled.contains(seq) || endpoint.lanes.values().any(|lane| has(lane, seq));
+        Ok(numbers.iter().copied().filter(waits).collect())
     }
 
     async fn drops_of(&self, workspace: &WorkspaceId, endpoint: &EndpointId, event: &EventId) -> Result<Vec<PastDrop>> {

@@ -19,6 +19,7 @@ mod moves;
 mod outbox;
 mod restore;
 mod seen_ids;
+mod spill;
 mod statistics;
 mod workspace;
 
@@ -209,7 +210,7 @@ impl State {
         for partition in partitions {
             stats.suppressed_notices += self.outboxes.get(partition).map_or(0, |outbox| outbox.suppressed);
             for endpoint in self.endpoints_in(*partition) {
-                stats.backlog_events += endpoint.backlog_events;
+                stats.backlog_events += endpoint.waiting_events();
                 *endpoints.entry(endpoint.status()).or_default() += 1;
                 if let Some((status, events)) = endpoint.held {
                     *held.entry(status).or_default() += events;

@@ -205,9 +205,7 @@ impl View {
             advice: fill(&sentences.join(" ")),
             what_happened: sibling.or(explanation.as_ref().map(|explanation| explanation.what.clone())),
             likely_cause: explanation.map(|explanation| explanation.cause),
-            stake: endpoint
-                .zip(report)
-                .and_then(|(endpoint, report)| stake(locale, occasion, endpoint, report, lost, policy)),
+            stake: endpoint.zip(report).and_then(|(endpoint, report)| stake(locale, occasion, endpoint, report, lost)),
             background: background(texts, occasion, facts, policy).map(fill),
             link: page.as_ref().map(|page| format!("{page}{below}")),
             button,
@@ -246,7 +244,7 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
         ("window", locale.duration(policy.quota.window)),
         ("success", policy.success.in_words("2xx", Texts::of(locale).mail.or)),
         ("timeout", locale.duration(policy.timeout)),
-        ("kept_for", locale.duration(policy.limits.backlog_age)),
+        ("kept_for", locale.duration(endpoint.map_or(policy.limits.backlog_age, |endpoint| endpoint.rules.age))),
         ("archived_for", facts.archived_for(policy).map(short_duration).unwrap_or_default()),
         ("delay", WhatToDo::delay(facts).map(|delay| locale.duration(delay)).unwrap_or_default()),
         ("failed_at", time(facts.last.as_ref().map(|last| last.at_ms))),
@@ -295,14 +293,7 @@ fn background(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) 
 }
 
 /// The events that the receiver lacks, and the time at which the first of them reaches a limit of age.
-fn stake(
-    locale: Locale,
-    occasion: Occasion,
-    endpoint: &Endpoint,
-    report: &Report,
-    lost: Lost,
-    policy: &Policy,
-) -> Option<String> {
+fn stake(locale: Locale, occasion: Occasion, endpoint: &Endpoint, report: &Report, lost: Lost) -> Option<String> {
     if occasion == Occasion::Certificate {
         return None;
     }
@@ -314,7 +305,7 @@ fn stake(
     let is_about_waiting = occasion.looks_ahead() || occasion == Occasion::Behind;
     if is_about_waiting || !is_delivering && occasion != Occasion::Swallowed {
         events += endpoint.backlog_events;
-        deadlines.extend(endpoint.oldest_ms.map(|at_ms| at_ms + millis(policy.limits.backlog_age)));
+        deadlines.extend(endpoint.oldest_ms.map(|at_ms| at_ms + millis(endpoint.rules.age)));
     }
     if !occasion.looks_ahead() && endpoint.dropped.missed() > 0 {
         events += endpoint.dropped.missed();

@@ -120,13 +120,17 @@ pub async fn read(writer: &EmailWriter, notice: &Notice) -> Result<Facts> {
     let mut failures = match occasion {
         Occasion::Recovered | Occasion::Certificate | Occasion::Swallowed => Vec::new(),
         // Earlier failures are not the cause, or were days ago. What matters is whether the next attempt would fail as well.
-        Occasion::Expiring | Occasion::Behind | Occasion::Delayed | Occasion::Filling | Occasion::Evicted => {
-            last_attempt
-                .filter(|last| FailureCause::of(last).is_some() && !last.row.is_split())
-                .into_iter()
-                .cloned()
-                .collect()
-        }
+        Occasion::Expiring
+        | Occasion::Behind
+        | Occasion::Delayed
+        | Occasion::Filling
+        | Occasion::Waiting
+        | Occasion::Aging
+        | Occasion::Evicted => last_attempt
+            .filter(|last| FailureCause::of(last).is_some() && !last.row.is_split())
+            .into_iter()
+            .cloned()
+            .collect(),
         _ => {
             let latest_ms = last_attempt.filter(|_| worst.is_some()).map_or(0, |last| last.at_ms);
             recent_failures(store, policy, workspace, id, notice.at_ms.max(latest_ms)).await?

@@ -3,6 +3,7 @@
 --
 --@flags allow-oom
 --@keys partition key disabled troubled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits borrowers
+--@keys partition spilled
 --@keys workspace key configs failures
 --@keys endpoint key failures
 --@include health/endpoint_state lanes/backlog admin/token_generation append/partial_events admin/stored_routing
@@ -20,7 +21,7 @@ end
 -- Returns how many events waited.
 local function delete_endpoint(endpoint)
   local partition, path = workspace.partition, endpoint_path(endpoint)
-  local waiting = sum_backlog(read_all_lanes(endpoint))
+  local waiting = sum_backlog(read_all_lanes(endpoint)) + Spill.events(endpoint)
   EndpointState.clear_failures(endpoint)
   count_endpoint(workspace, endpoint.is_enabled, -1)
   count_inactive_backlog(endpoint, false, 0)
@@ -29,6 +30,7 @@ local function delete_endpoint(endpoint)
   call('SREM', partition.releasing, path)
   call('SREM', partition.replaying, path)
   redis.pcall('HDEL', partition.borrowers, path)
+  redis.pcall('SREM', partition.spilled, path)
   call('ZREM', partition.disabled, path)
   forget_visits(partition, path)
   call('HDEL', workspace.configs, endpoint_id(endpoint))

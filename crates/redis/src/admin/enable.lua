@@ -2,7 +2,7 @@
 -- dropped/discarding.lua.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled journal visits
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled journal visits spilled
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
@@ -75,7 +75,13 @@ local function discard_some()
 end
 
 local dropped, left = 0, nil
-if discard then dropped, left = discard_some() end
+if discard then
+  dropped, left = discard_some()
+  -- In each step, because a shrink can have taken events out of the lanes since the last one.
+  local spilled = Spill.advance(endpoint, discard.last_seq)
+  if spilled > 0 then Outbox.count_drops(endpoint, 'discarded', spilled) end
+  dropped = dropped + spilled
+end
 if left then
   call('HSET', endpoint.key, 'discard_until', decimal(discard.last_seq), 'discard_epoch', endpoint.enable_epoch,
     'discard_step_ms', now_text)

@@ -2,7 +2,7 @@
 -- the rules.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled visits
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled visits spilled
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
@@ -75,6 +75,7 @@ for _, drop in ipairs(drops) do
 end
 call('DEL', endpoint.drops)
 call_with_all('RPUSH', endpoint.drops, later_drops)
+removed = removed + Spill.advance(endpoint, last_seq)
 EndpointState.enable(endpoint, 'manual')
 release_lanes(endpoint, true)
 save()

@@ -5,6 +5,7 @@
 --@keys endpoint key
 --@keys lane queue
 --@include lanes/subscription lanes/release health/rate health/endpoint_state admin/stored_routing admin/external_ids
+--@include spill/spill
 local endpoint = endpoints[1]
 local workspace = endpoint.workspace
 
@@ -25,7 +26,7 @@ local is_new_generation = not newest or newest.number ~= args.generation
 if is_new_generation and #generations >= args.generations_max then return PUT_DRAINING end
 local changes_lanes = is_new_generation or newest.lanes ~= args.lanes
 -- The number of lanes of a generation is fixed once it has had an event. A move lowers `first_seq`, so its events count too.
-if changes_lanes and not is_new_generation and endpoint.last_seq >= newest.first_seq then return PUT_CHANGED end
+if changes_lanes and not is_new_generation and Spill.cursor(endpoint) >= newest.first_seq then return PUT_CHANGED end
 
 if changes_lanes then
   if is_new_generation then
@@ -37,7 +38,7 @@ if changes_lanes then
       end
     end
     generations[#generations + 1] =
-      {number = args.generation, lanes = args.lanes, first_seq = endpoint.last_seq + 1, busy = 0}
+      {number = args.generation, lanes = args.lanes, first_seq = Spill.cursor(endpoint) + 1, busy = 0}
   else
     newest.lanes = args.lanes
   end

@@ -6,6 +6,7 @@
 --@keys lane queue kept
 --@include replays/resending lanes/kept identity/numbering scripts/all_lanes
 local endpoint, partition = endpoints[1], partitions[1]
+if endpoint.spilled_from > 0 then return resend_reply{is_spilled = true} end
 local refusal = check_appends(partition, args.expectation)
 if refusal then return refusal end
 count_append(partition)

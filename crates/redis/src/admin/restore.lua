@@ -81,6 +81,7 @@ local ids = call('ZREVRANGEBYSCORE', endpoint.dropped_by_number, highest, '-inf'
 local continue_below = #ids == 2 * limit and tonumber(ids[#ids])
 local waiting_events, waiting_bytes = sum_backlog(limited_lanes(endpoint))
 local events_max, bytes_max = limits_of(endpoint, args.lends)
+if Spill.protects(endpoint) then events_max, bytes_max = math.huge, math.huge end
 local restored, restored_bytes, by_lane = 0, 0, {}
 
 -- Unlike a resend, a restore also changes the history of drops and the kept payloads.
@@ -138,7 +139,7 @@ if not only_counts then
   end
   if continue_below then Health.end_recovery(endpoint) end
   save_and_release()
-  if restored > 0 then borrow_if_needed(endpoint, limited_lanes(endpoint), args.lends) end
+  if restored > 0 and not Spill.protects(endpoint) then borrow_if_needed(endpoint, limited_lanes(endpoint), args.lends) end
 end
 if continue_below then return restore_reply{restored = restored, continue_below = continue_below} end
 return restore_reply{restored = restored, gone = DroppedList.gone_events(endpoint)}

@@ -181,6 +181,8 @@ replies! {
     }
 
     struct ResendReply {
+        /// The other fields are empty then.
+        is_spilled: bool,
         /// Whether each event was found.
         done: Vec<bool>,
         ready: Vec<LaneId>,

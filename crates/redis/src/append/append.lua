@@ -71,6 +71,8 @@ if refusal then return refusal end
 -- What waits to be written: the lanes with new events, in the order of their first ones; fields of `bodies` and of
 -- `body_uses`; and elements of the journal.
 local pushed, new_bodies, new_uses, unwritten = {}, {}, {}, {}
+-- The endpoints that have spilled events, each with their number.
+local spilled = {}
 local permits_left, pre_leases, configs, ready, off_fast_path = args.permits, {}, {}, {}, {}
 local lease_end_text = decimal(now + policy.lease_ms)
 local entitled_by_plan = {}
@@ -131,6 +133,7 @@ local function write_pushed(partition)
     pushed[i].record = record_after_push(pushed[i], due)
     events = events + #pushed[i].elements / ELEMENTS_PER_EVENT
   end
+  for _, count in pairs(spilled) do events = events + count end
   call_with_all('HSET', partition.bodies, new_bodies)
   call_with_all('HSET', partition.body_uses, new_uses)
   call_with_all('ZADD', partition.due_healthy, due)
@@ -141,6 +144,11 @@ local function write_pushed(partition)
     call_with_all('RPUSH', target.queue, target.elements)
     call('HSET', target.endpoint.key, 'record', pack_endpoint(target.endpoint), target.id, target.record)
     target.length, target.elements, target.bytes = target.length + #target.elements, false, 0
+  end
+  for endpoint in pairs(spilled) do
+    call('HSET', endpoint.key, 'record', pack_endpoint(endpoint), 'spilled_newest_ms', now_text)
+    request_visit(endpoint)
+    spilled[endpoint] = nil
   end
   write_journal(partition, unwritten)
   pushed, new_bodies, new_uses, unwritten = {}, {}, {}, {}
@@ -188,6 +196,21 @@ local function push(target, position, bytes, rest, body)
   end
 end
 
+-- Gives an event the next number of each endpoint that spills; see `spill/spill.lua`. Returns the other lanes.
+local function spill(its_targets)
+  local others = {}
+  for i = 1, #its_targets do
+    local target, endpoint = its_targets[i], its_targets[i].endpoint
+    if endpoint.spilled_from == 0 then
+      others[#others + 1] = target
+    else
+      endpoint.last_seq, spilled[endpoint] = endpoint.last_seq + 1, (spilled[endpoint] or 0) + 1
+      target.last_seq_text = decimal(endpoint.last_seq)
+    end
+  end
+  return others
+end
+
 -- The element of the journal for an event that has just been pushed to these lanes, each of another endpoint.
 local function event_element(workspace, its_targets, is_first_part, metadata, body)
   local id, recipients = workspace_id(workspace), {}
@@ -226,20 +249,25 @@ local function append_event(position)
     if stored_until ~= '' then stored_parts[#stored_parts + 1] = part_reply{event = position, endpoint = stored_until} end
     return ignore(workspace)
   end
-  for i = 1, #its_targets do its_targets[i].endpoint.is_target = true end
+  local has_spilled = false
+  for i = 1, #its_targets do
+    local endpoint = its_targets[i].endpoint
+    if endpoint.spilled_from == 0 then endpoint.is_target = true else has_spilled = true end
+  end
   if seen[digest] == '' or seen[digest] == content then return APPEND_DUPLICATE end
   if seen[digest] then return APPEND_CONFLICT end
-  if #its_targets == 1 then
-    push(its_targets[1], position, bytes, metadata, body)
-  elseif #its_targets > 1 then
-    body_id = share_body(workspace.partition, body, #its_targets, body_id)
+  local in_lanes = has_spilled and spill(its_targets) or its_targets
+  if #in_lanes == 1 then
+    push(in_lanes[1], position, bytes, metadata, body)
+  elseif #in_lanes > 1 then
+    body_id = share_body(workspace.partition, body, #in_lanes, body_id)
     local rest = metadata .. ' ' .. body_id
-    for i = 1, #its_targets do
-      its_targets[i].endpoint.shares_bodies = 1
-      push(its_targets[i], position, bytes, rest, '')
+    for i = 1, #in_lanes do
+      in_lanes[i].endpoint.shares_bodies = 1
+      push(in_lanes[i], position, bytes, rest, '')
     end
   end
-  if policy.archives == 1 and has_texts == 1 and not workspace.is_deleted then
+  if (policy.archives == 1 or has_spilled) and has_texts == 1 and not workspace.is_deleted then
     unwritten[#unwritten + 1] = event_element(workspace, its_targets, stored_until == '', metadata, body)
   end
   if part_until ~= stored_until then

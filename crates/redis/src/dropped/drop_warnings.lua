@@ -1,6 +1,6 @@
 -- Warns the owner of an endpoint of dropped events. The rules are those of `reporting::drop_warnings`.
---@include outbox/outbox dropped/dropped_list
---@constants DROP_WARNING_INTERVAL_MS
+--@include outbox/outbox dropped/dropped_list spill/spill
+--@constants DROP_WARNING_INTERVAL_MS EXPIRY_WARNING_MS_MAX
 local DropWarnings = {}
 
 function DropWarnings.may_warn(previous_ms)
@@ -28,9 +28,17 @@ function DropWarnings.warn_of_drop(endpoint)
   DropWarnings.record(endpoint, 'drops', 'dropped', '')
 end
 
+-- Returns the age at which the owner is warned of events that are kept for so long.
+function DropWarnings.warning_age_ms(kept_ms) return kept_ms - math.min(math.floor(kept_ms / 3), EXPIRY_WARNING_MS_MAX) end
+
+-- Returns when the warning of expiring drops is due. The dropped list must have some that it has not covered.
+function DropWarnings.expiry_warning_ms(endpoint)
+  return DroppedList.of(endpoint).unwarned_since_ms + DropWarnings.warning_age_ms(Spill.rules(endpoint).dropped_retention_ms)
+end
+
 function DropWarnings.warn_of_expiring_drops(endpoint)
   local list = DroppedList.of(endpoint)
-  local is_due = list.unwarned_since_ms > 0 and list.unwarned_since_ms + policy.expiry_warning_after_ms <= now
+  local is_due = list.unwarned_since_ms > 0 and DropWarnings.expiry_warning_ms(endpoint) <= now
   if not is_due or not DropWarnings.may_warn(list.expiry_warned_ms) then return end
   list.unwarned_since_ms, list.expiry_warned_ms = 0, now
   DropWarnings.record(endpoint, 'expiring', 'expiring', list.events)

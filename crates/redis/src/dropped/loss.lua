@@ -14,10 +14,11 @@ local function warn_of_loss(endpoint, loss)
 end
 
 -- Counts an event that is no longer stored, although the owner has not asked for that. Of an expiry, the owner was warned
--- beforehand. The caller ends with `save_gone`.
-local function count_gone(endpoint, event, has_expired)
+-- beforehand. With a `count`, the event stands for so many. The caller ends with `save_gone`.
+local function count_gone(endpoint, event, has_expired, count)
+  count = count or 1
   local list = DroppedList.of(endpoint)
-  list.gone, list.gone_seq = list.gone + 1, math.max(list.gone_seq, event.seq)
+  list.gone, list.gone_seq = list.gone + count, math.max(list.gone_seq, event.seq)
 
   endpoint.loss = endpoint.loss or read_loss(call('HGET', endpoint.key, 'loss'))
   local loss = endpoint.loss
@@ -27,7 +28,7 @@ local function count_gone(endpoint, event, has_expired)
   if loss.events == 0 or not goes_on then
     loss.events, loss.copies, loss.since_ms, loss.epoch, loss.is_told = 0, 0, since_ms, epoch, 0
   end
-  loss.events, loss.since_ms, loss.last_ms = loss.events + 1, math.min(loss.since_ms, since_ms), now
+  loss.events, loss.since_ms, loss.last_ms = loss.events + count, math.min(loss.since_ms, since_ms), now
   loss.last_seq = endpoint.last_seq
   if event.resent == 1 then loss.copies = loss.copies + 1 end
   if endpoint.is_enabled == 0 then loss.epoch = epoch end

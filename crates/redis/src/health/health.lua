@@ -132,7 +132,7 @@ end
 function Health.end_start_if_empty(endpoint)
   if endpoint.health.start_pace == 0 or Health.has_found_pace(endpoint.health) then return end
   load_all_lanes(endpoint)
-  if sum_backlog(endpoint.lanes) == 0 then Health.end_start(endpoint.health) end
+  if sum_backlog(endpoint.lanes) == 0 and endpoint.spilled_from == 0 then Health.end_start(endpoint.health) end
 end
 
 -- Lanes that wait for a token give it back and ask again.

@@ -4,7 +4,7 @@
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
---@include scripts/frame admin/token_generation identity/jump_target logs/old_rows
+--@include scripts/frame admin/token_generation identity/jump_target logs/old_rows spill/spill
 
 -- The archive has rows that this data lacks, and new ones must come after them. Recent rows are numbered without gaps, so
 -- all of them become old ones.
@@ -18,7 +18,8 @@ end
 local count = 0
 for _, endpoint in ipairs(endpoints) do
   if exists(endpoint) then
-    endpoint.last_seq, endpoint.changed, count = jumped(endpoint.last_seq), true, count + 1
+    Spill.jump(endpoint, jumped(endpoint.last_seq))
+    count = count + 1
     call('HDEL', endpoint.key, 'readings')
     -- A damaged log must not keep sequence numbers from jumping.
     if policy.archives == 1 then pcall(jump_rows, endpoint) end

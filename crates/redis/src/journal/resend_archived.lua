@@ -7,6 +7,7 @@
 --@include replays/resending replays/replay identity/numbering scripts/all_lanes journal/journal
 local endpoint, partition, count = endpoints[1], partitions[1], #args.events
 if (call('HGET', endpoint.workspace.key, 'erased_ms') or '0') ~= args.erased_ms then return archived_reply{} end
+if endpoint.spilled_from > 0 then return archived_reply{} end
 local refusal = check_appends(partition, args.expectation)
 if refusal then return refusal end
 count_append(partition)

@@ -1,5 +1,5 @@
 -- The backlog of an endpoint: the waiting events in all of its lanes.
---@include lanes/queue dropped/dropped_list health/health
+--@include lanes/queue dropped/dropped_list health/health spill/spill
 
 -- Stores the exact backlog of an endpoint as its upper bound. An append only increases the bound.
 local function set_bounds(endpoint, some_lanes)
@@ -26,6 +26,7 @@ end
 -- Whether an endpoint that is behind could lose events for that. All of its lanes must be loaded.
 local function can_be_behind(endpoint)
   return policy.evict_behind == 1 and sum_backlog(endpoint.lanes) > 0 and may_send(endpoint) and not is_inactive(endpoint)
+    and not Spill.protects(endpoint)
 end
 
 -- Returns when the oldest waiting event of an endpoint was received, or 0.
@@ -36,5 +37,6 @@ local function oldest_event_ms(endpoint)
     local at_ms = metadata and read_metadata(metadata).at_ms
     if at_ms and (oldest == 0 or at_ms < oldest) then oldest = at_ms end
   end
+  if oldest == 0 and Spill.events(endpoint) > 0 then return Spill.since_ms(endpoint) end
   return oldest
 end

@@ -1,6 +1,21 @@
 -- Warns the owner of an endpoint that its backlog fills up. The rules are those of `reporting::backlog_warnings`.
 --@include dropped/drop_warnings
---@constants FULL_WARNING_DELAY_MS
+--@constants FULL_WARNING_DELAY_MS REMINDER_AFTER_MS REMINDER_INTERVAL_MS
+
+-- For a backlog that may spill, and so never fills up.
+function DropWarnings.warn_of_age(endpoint, events, oldest_ms)
+  local list = DroppedList.of(endpoint)
+  local age_ms = now - math.max(oldest_ms, list.restored_ms)
+  local function is_allowed(last_ms) return last_ms == 0 or math.abs(now - last_ms) >= REMINDER_INTERVAL_MS end
+  if age_ms >= DropWarnings.warning_age_ms(Spill.rules(endpoint).age_ms) then
+    if not is_allowed(list.aging_warned_ms) then return end
+    list.aging_warned_ms = now
+    DropWarnings.record(endpoint, 'aging', 'expiring', events)
+  elseif endpoint.is_enabled == 0 and age_ms >= REMINDER_AFTER_MS and is_allowed(list.reminded_ms) then
+    list.reminded_ms = now
+    DropWarnings.record(endpoint, 'waiting', 'behind', events)
+  end
+end
 
 local function warn_of_filling(endpoint, events, bytes)
   local list = DroppedList.of(endpoint)

@@ -25,6 +25,11 @@ pub(crate) fn encode_archived(event: &QueuedEvent) -> String {
     if event.resend { format!("{metadata} {ORIGINAL_SEQ_PREFIX}0") } else { metadata }
 }
 
+/// The whole metadata of an event that has this number.
+pub(crate) fn encode_numbered(seq: u64, event: &QueuedEvent) -> String {
+    format!("{seq} {}", metadata_from(event, "at_ms"))
+}
+
 /// Reads the number in the further word that begins with `prefix`.
 fn further_number(metadata: &MetadataText<'_>, prefix: &str) -> Option<u64> {
     metadata.unknown?.split(' ').find_map(|word| word.strip_prefix(prefix)?.parse().ok())

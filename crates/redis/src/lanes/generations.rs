@@ -41,7 +41,7 @@ pub(crate) struct Generations {
     pub current: Vec<Generation>,
     /// Generations without events whose lanes are still stored. Their first event is unknown.
     pub ended: Vec<Generation>,
-    /// The number of the last event that the endpoint had.
+    /// The number of the last event that its lanes have got.
     pub last_seq: u64,
 }
 
@@ -55,7 +55,7 @@ impl Generations {
             version: list.version.to_owned(),
             current: parse_list(list.generations)?,
             ended: parse_list(&optional_string(ended)?.unwrap_or_default())?,
-            last_seq: record.last_seq,
+            last_seq: record.spilled_from.checked_sub(1).unwrap_or(record.last_seq),
         })
     }
 

@@ -1,7 +1,7 @@
 -- Evicts the backlog of an endpoint under memory pressure, and warns its owner. One bounded step.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal visits
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal visits borrowers spilled
 --@keys workspace key
 --@keys endpoint key log dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
@@ -12,8 +12,15 @@ if not may_lose then return trim_reply{} end
 local list, events = DroppedList.of(endpoint), sum_backlog(endpoint.lanes)
 local limited = limited_lanes(endpoint)
 local gone_before, bytes_before = list.gone, stored_bytes(endpoint, limited)
+local bytes_max = bytes_before - args.bytes
+if args.only_borrowed then
+  if Spill.begin_if_large(endpoint, limited) then return trim_reply{} end
+elseif Spill.protects(endpoint) then
+  if not Spill.has_many_dropped(list) then return trim_reply{} end
+  bytes_max = math.max(bytes_max, bytes_before - list.bytes)
+end
 endpoint.is_evicted = true
-local reply = reduce_backlog(endpoint, limited, args.limit, events, bytes_before - args.bytes, args.only_borrowed)
+local reply = reduce_backlog(endpoint, limited, args.limit, events, bytes_max, args.only_borrowed)
 if args.bytes > 0 and stored_bytes(endpoint, limited) == bytes_before then
   -- Relief would wait for events that are not there. Recounting them would be wrong once an operator restores the key.
   for _, lane in ipairs(endpoint.lanes) do

@@ -66,11 +66,10 @@ function Maintain.plan_for_events(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if lane.waiting_events > 0 and not is_stuck(lane) then plan(endpoint, now) end
     local first = lane.waiting_events > 0 and clock.may_expire and Oldest.first_droppable(lane, Maintain.may_head_expire)
-    if first then plan(endpoint, math.max(first.at_ms, list.restored_ms) + policy.backlog_age_ms) end
+    if first then plan(endpoint, math.max(first.at_ms, list.restored_ms) + Spill.rules(endpoint).age_ms) end
   end
   if clock.may_expire and list.unwarned_since_ms > 0 then
-    plan(endpoint, math.max(list.unwarned_since_ms + policy.expiry_warning_after_ms,
-      list.expiry_warned_ms + DROP_WARNING_INTERVAL_MS))
+    plan(endpoint, math.max(DropWarnings.expiry_warning_ms(endpoint), list.expiry_warned_ms + DROP_WARNING_INTERVAL_MS))
   end
 end
 
@@ -109,7 +108,11 @@ function Maintain.conclude(endpoint, events, bytes, oldest_ms)
     DroppedList.save(endpoint)
   end
   EndedLanes.delete(endpoint)
-  warn_of_filling(endpoint, events, bytes)
+  if events == 0 or not Spill.protects(endpoint) then
+    warn_of_filling(endpoint, events, bytes)
+  else
+    DropWarnings.warn_of_age(endpoint, events, oldest_ms)
+  end
   Readings.measure_progress(endpoint, events, oldest_ms)
   local watch, is_due = DelayWatch.update(endpoint, events, oldest_ms)
   endpoint.is_late = is_due
@@ -133,7 +136,7 @@ function Maintain.visit(endpoint)
   local list = DroppedList.of(endpoint)
   local function is_expired(event)
     if not clock.may_expire then return false end
-    if math.max(event.at_ms, list.restored_ms) + policy.backlog_age_ms > now then return false end
+    if math.max(event.at_ms, list.restored_ms) + Spill.rules(endpoint).age_ms > now then return false end
     -- Damage would lose the event, which can wait for the repair.
     KeyTypes.check(endpoint)
     return true
@@ -154,7 +157,8 @@ function Maintain.visit(endpoint)
   if endpoint.workspace.deletes_payloads then
     for _, lane in ipairs(endpoint.lanes) do Retention.delete_payloads(lane) end
   end
-  local events, bytes = sum_backlog(endpoint.lanes)
+  local in_lanes, bytes = sum_backlog(endpoint.lanes)
+  local events = in_lanes + Spill.events(endpoint)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
   Troubled.set(endpoint, Troubled.is_troubled(endpoint, events))
@@ -172,7 +176,8 @@ function Maintain.visit(endpoint)
   local is_move_due = rest > 0 and Moves.is_due(endpoint)
   if is_move_due then plan(endpoint, now) end
   return visited_reply{
-    is_move_due = is_move_due,
+    is_move_due = is_move_due, events = in_lanes, bytes = bytes,
+    may_begin_spill = in_lanes > 0 and endpoint.spilled_from == 0 and Spill.rules(endpoint).may_spill,
     has_stalled_discard = discard and math.abs(now - discard.step_ms) >= DISCARD_STALLED_MS,
     oldest_ms = oldest_ms, may_send = may_send(endpoint), is_paced = paced, is_warned = is_warned, is_late = endpoint.is_late,
     is_inactive = is_inactive(endpoint), stored_bytes = bytes + DroppedList.of(endpoint).bytes,

@@ -8,7 +8,7 @@
 --@include maintenance/delay_watch dropped/drop_warnings scripts/all_lanes
 --@constants DELAY_LOOK_MS_MAX LONG_DELAY_MS
 local endpoint = endpoints[1]
-local waiting = sum_backlog(endpoint.lanes)
+local waiting = Spill.waiting(endpoint)
 local watch, is_due = DelayWatch.update(endpoint, waiting, oldest_event_ms(endpoint))
 if not is_due then return false end
 local elapsed_ms = now - watch.looked_ms

@@ -7,12 +7,13 @@ local Retention = {}
 local ROWS_OVERDUE_PART = 0.01
 
 function Retention.delete_expired_dropped(endpoint)
-  local until_ms = now - policy.dropped_retention_ms
+  local retention_ms = Spill.rules(endpoint).dropped_retention_ms
+  local until_ms = now - retention_ms
   local expired = call('ZRANGEBYSCORE', endpoint.dropped_by_time, '-inf', until_ms, 'LIMIT', 0, rest)
   Dropped.lose(endpoint, expired, true)
   rest = rest - #expired
   local first_ms = call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]
-  if first_ms then plan(endpoint, first_ms + policy.dropped_retention_ms) end
+  if first_ms then plan(endpoint, first_ms + retention_ms) end
 end
 
 -- Deletes the payloads of a lane's delivered and skipped events.

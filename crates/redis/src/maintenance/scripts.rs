@@ -165,6 +165,11 @@ replies! {
     struct VisitedReply {
         has_stalled_discard: bool,
         is_move_due: bool,
+        /// What its lanes have.
+        events: u64,
+        bytes: u64,
+        /// Whether it has events, may spill, and does not.
+        may_begin_spill: bool,
         /// When its oldest event was received, or 0.
         oldest_ms: u64,
         may_send: bool,

@@ -30,6 +30,7 @@ end
 local function planned_limits()
   return policy.backlog_age_ms .. ' ' .. policy.dropped_retention_ms .. ' ' .. policy.log_age_ms .. ' ' .. 1 + policy.has_reports
     .. ' ' .. policy.default_plan .. policy.entitled_plans .. ' ' .. policy.recovery_waits_ms
+    .. (policy.archived_ms > 0 and policy.archived_ms .. ' ' .. policy.extends_backlog_age .. policy.extends_dropped_retention or '')
 end
 
 -- Lists a workspace in its partition. One that was empty has no visits to plan.
@@ -42,7 +43,8 @@ end
 -- Reads the retention of a workspace: the maximum age of its logs, and whether payloads of delivered events are deleted.
 local function load_retention(workspace)
   if workspace.log_age_ms then return end
-  local retention = read_retention(call('HGET', workspace.key, 'retention'))
+  workspace.retention = workspace.retention or read_retention(call('HGET', workspace.key, 'retention'))
+  local retention = workspace.retention
   workspace.log_age_ms = math.min(tonumber(retention.log_age_ms) or policy.log_age_ms, policy.log_age_ms)
   workspace.deletes_payloads = retention.deletes_payloads == 1
 end

@@ -16,6 +16,7 @@ use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::lease::LEASE_MARGIN;
 use recadero_core::store::maintenance::MaintenanceStep;
+use recadero_core::store::spill::{Spillable, Window};
 use recadero_core::store::{Result, StoreError};
 
 use super::EndpointPath as Path;
@@ -194,6 +195,11 @@ impl RedisStore {
                     step.expiring_certificates.push((workspace.clone(), endpoint.clone()));
                 }
                 let age_ms = if state.oldest_ms > 0 { reply.now_ms.saturating_sub(state.oldest_ms) } else { 0 };
+                let in_lanes = Window { events: state.events, bytes: state.bytes };
+                if state.may_begin_spill && in_lanes.exceeds(Window::reserve(&self.policy.limits)) {
+                    let (workspace, endpoint) = path.clone();
+                    last.spillable.push(Spillable { workspace, endpoint, age_ms, may_send });
+                }
                 last.oldest_ms = last.oldest_ms.max(age_ms);
                 if may_send {
                     last.oldest_enabled_ms = last.oldest_enabled_ms.max(age_ms);
@@ -229,6 +235,7 @@ impl RedisStore {
         step.eviction_candidates.extend(last.eviction_candidates);
         step.memory.extend(last.memory);
         step.late.extend(last.late);
+        step.spillable.extend(last.spillable);
         Ok(())
     }
 

@@ -83,6 +83,9 @@ function Footprint.of(endpoint)
   local recent, spare_recent = Footprint.rows_bytes(endpoint.log, ROW_BYTES, ROWS_FLOOR)
   local failures, spare_failures = Footprint.rows_bytes(endpoint.log_failures, ROW_BYTES, ROWS_FLOOR)
   local drops, spare_drops = Footprint.rows_bytes(endpoint.drops, ENTRY_BYTES, ROWS_FLOOR)
+  if inactive and Spill.protects(endpoint) then
+    inactive, unleased = Spill.has_many_dropped(DroppedList.of(endpoint)), 0
+  end
   return footprint_reply{
     waiting = waiting, dropped = dropped, history = payloads + summaries + recent + failures + drops,
     spare_deliveries = payloads + summaries + spare_recent, spare_failures = spare_failures + spare_drops,

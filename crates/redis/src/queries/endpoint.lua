@@ -5,7 +5,7 @@
 --@keys workspace key configs
 --@keys endpoint key log dropped_by_time
 --@keys lane queue
---@include lanes/backlog logs/attempts_log lanes/subscription lease/retry
+--@include lanes/backlog logs/attempts_log lanes/subscription lease/retry spill/replies
 --@constants TEST_ROWS
 -- Returns when the prober makes its next attempt, or 0 if there is none or its attempt is in progress.
 local function next_probe_ms(endpoint)
@@ -53,7 +53,8 @@ local function view(endpoint)
   local disabled_reason, disabled_ms, quota_shares, last_attempt, record, health, throttling, loss, swallowed = unpack(fields, 1, 9)
   local newest = newest_attempt(endpoint)
   return endpoint_reply{
-    config = config_of(endpoint), record = record, health = health, waiting_events = sum_backlog(endpoint.lanes),
+    config = config_of(endpoint), record = record, health = health, waiting_events = Spill.waiting(endpoint),
+    spill = reply_of_spill(endpoint), rules = reply_of_rules(endpoint),
     disabled_reason = disabled_reason, disabled_ms = disabled_ms, quota_shares = quota_shares,
     last_attempt = newest or last_attempt, last_test = not newest and last_test(endpoint),
     throttling = throttling, loss = loss, swallowed = swallowed, has_retrying_lane = has_retrying_lane(endpoint),

@@ -16,6 +16,7 @@ use recadero_core::settings::pace::{Pace, Ramp, RampReason};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Result;
 use recadero_core::store::records::{Disabled, DroppedSummary, Endpoint};
+use recadero_core::store::spill::{BacklogRules, Spill};
 use redis::Pipeline;
 
 use super::scripts::{EndpointReply, ProgressReply, ReadEndpoints};
@@ -125,12 +126,13 @@ fn read_endpoint(rows: &LogRows<'_>, reply: &EndpointReply, is_paused: bool, pol
     let throttling = optional_record::<ThrottlingRecord>(&reply.throttling, "the 429s of an endpoint")?;
     let loss = optional_record::<LossRecord>(&reply.loss, "a count of lost events")?.filter(|loss| loss.events > 0);
     let swallowed = optional_record::<SwallowedRecord>(&reply.swallowed, "a period of swallowed events")?;
+    let rules = BacklogRules::from(&reply.rules);
     Ok(Endpoint {
         id: rows.endpoint.clone(),
         dropped: DroppedSummary {
             discarded: dropped.discarded,
             gone: dropped.gone,
-            ..DroppedSummary::new(dropped.events, known(dropped.oldest_ms), policy.limits.dropped_retention)
+            ..DroppedSummary::new(dropped.events, known(dropped.oldest_ms), rules.dropped_retention)
         },
         on_exhausted: config.on_exhausted.unwrap_or(policy.on_exhausted),
         config: Arc::unwrap_or_clone(config),
@@ -140,6 +142,8 @@ fn read_endpoint(rows: &LogRows<'_>, reply: &EndpointReply, is_paused: bool, pol
         health: read_health(&reply.health, record.counted_failures)?,
         next_probe_ms: known(reply.next_probe_ms),
         backlog_events: reply.waiting_events,
+        spill: reply.spill.as_ref().map(Spill::from),
+        rules,
         oldest_ms: known(reply.oldest_ms),
         last_attempt: row(&reply.last_attempt)?,
         last_test: row(&reply.last_test)?,

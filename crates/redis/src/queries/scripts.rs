@@ -6,6 +6,7 @@ use crate::lanes::generations::OnLanes;
 use crate::scripts::arguments::{Digits, arguments};
 use crate::scripts::declare_scripts;
 use crate::scripts::replies::{Pairs, replies};
+use crate::spill::scripts::{RulesReply, SpillReply};
 
 declare_scripts! {
     /// Returns one reply for each endpoint of the frame.
@@ -104,6 +105,8 @@ replies! {
         record: Vec<u8>,
         health: Vec<u8>,
         waiting_events: u64,
+        spill: Option<SpillReply>,
+        rules: RulesReply,
         disabled_reason: String,
         disabled_ms: u64,
         /// The field of this name; see `health/error_quota.lua`.

@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue
---@include lanes/seek scripts/all_lanes
+--@include lanes/seek spill/spill scripts/all_lanes
 -- A number that is at most `NEAR` ahead is reached by reading on.
 local COST_PER_STEP, NEAR = 3000, 64
 
@@ -23,14 +23,17 @@ local function next_from(lane, seq)
   return lane.next_seq
 end
 
+local function is_waiting(endpoint, seq)
+  if seq > Spill.cursor(endpoint) then return Spill.events_until(endpoint, seq) > Spill.events_until(endpoint, seq - 1) end
+  for _, lane in ipairs(lanes) do
+    if next_from(lane, seq) == seq then return true end
+  end
+  return false
+end
+
 local waiting, examined = {}, 0
 for i, seq in ipairs(args.numbers) do
-  for _, lane in ipairs(lanes) do
-    if next_from(lane, seq) == seq then
-      waiting[#waiting + 1] = seq
-      break
-    end
-  end
+  if is_waiting(endpoints[1], seq) then waiting[#waiting + 1] = seq end
   examined = i
   if seeking.cost >= COST_PER_STEP or seeking.bytes >= seeking.BYTES_PER_READ then break end
 end

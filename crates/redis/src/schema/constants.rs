@@ -9,9 +9,9 @@ use recadero_core::memory_pressure::behind::BEHIND_ROWS;
 use recadero_core::memory_pressure::borrowing::{BORROW_FACTOR, SLACK_BYTES_MAX, SLACK_EVENTS_MAX, SLACK_PARTS};
 use recadero_core::memory_pressure::history::ROWS_FLOOR;
 use recadero_core::process::clock::{HOUR_MS, millis};
-use recadero_core::reporting::backlog_warnings::FULL_WARNING_DELAY_MS;
+use recadero_core::reporting::backlog_warnings::{FULL_WARNING_DELAY_MS, REMINDER_AFTER_MS, REMINDER_INTERVAL_MS};
 use recadero_core::reporting::delay_warnings::{DELAY_LOOK_MS, DELAY_LOOK_MS_MAX, LATE_AFTER_MS, LONG_DELAY_MS};
-use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
+use recadero_core::reporting::drop_warnings::{DROP_WARNING_INTERVAL_MS, EXPIRY_WARNING_MS_MAX};
 use recadero_core::reporting::loss::{LOSS_PAUSE_MS, SHOWN_FOR_MS};
 use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::reporting::progress::{PROGRESS_AFTER_MS, PROGRESS_EVENTS_MIN, PROGRESS_PERIOD_MS};
@@ -29,6 +29,7 @@ use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, NOTICE_LEASE, NOTICE_P
 use recadero_core::store::records::TEST_ROWS;
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use recadero_core::store::restore::RESTORE_STEP_BYTES;
+use recadero_core::store::spill;
 
 use super::texts::{
     ABSENT, DropText, EndedGenerationText, FailureText, GenerationListText, GenerationText, MetadataText,
@@ -192,6 +193,11 @@ fn rules() -> Vec<(&'static str, String)> {
         ("NOTICE_PAUSE_MS_MAX", millis(NOTICE_PAUSE_MAX).to_string()),
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
         ("DROP_WARNING_INTERVAL_MS", DROP_WARNING_INTERVAL_MS.to_string()),
+        ("EXPIRY_WARNING_MS_MAX", EXPIRY_WARNING_MS_MAX.to_string()),
+        ("REMINDER_AFTER_MS", REMINDER_AFTER_MS.to_string()),
+        ("REMINDER_INTERVAL_MS", REMINDER_INTERVAL_MS.to_string()),
+        ("SPILL_STEP_EVENTS", spill::STEP.events.to_string()),
+        ("SPILL_STEP_BYTES", spill::STEP.bytes.to_string()),
         ("ERASURES_BYTES_MAX", ERASURES_BYTES_MAX.to_string()),
         ("ERASURES_REFUSED_MS_MAX", ERASURES_REFUSED_MS_MAX.to_string()),
         ("POSITIONS_PER_MS", POSITIONS_PER_MS.to_string()),

@@ -27,9 +27,10 @@ fn stored_format_of_an_endpoint() {
         shares_bodies: 8,
         counted_failures: 9,
         is_restricted: 10,
+        spilled_from: 11,
     };
-    let hex =
-        "01 0000000000000002 0000000000000003 0000000000000004 0000000000000005 0000000000000006 07 08 00000009 0a";
+    let hex = "01 0000000000000002 0000000000000003 0000000000000004 0000000000000005 0000000000000006 07 08 00000009 0a \
+         000000000000000b";
     assert_stored(&endpoint, hex);
 }
 
@@ -83,10 +84,13 @@ fn stored_format_of_a_dropped_list() {
         full_epoch: 14,
         full_warned_ms: 15,
         overflowed: 16,
+        reminded_ms: 17,
+        aging_warned_ms: 18,
     };
     let hex = "0000000000000001 0000000000000002 0000000000000003 0000000000000004 0000000000000005 \
                0000000000000006 0000000000000007 0000000000000008 0000000000000009 000000000000000a \
-               000000000000000b 000000000000000c 0d 000000000000000e 000000000000000f 0000000000000010";
+               000000000000000b 000000000000000c 0d 000000000000000e 000000000000000f 0000000000000010 \
+               0000000000000011 0000000000000012";
     assert_stored(&list, hex);
 }
 
@@ -172,7 +176,7 @@ fn stored_format_of_the_keys_that_scripts_request() {
         names(PARTITION_KEYS),
         "key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4 ids_0 ids_1 ids_2 ids_3 \
          ids_4 outbox notices workspaces disabled troubled backlogs oldest oldest_enabled paced visits releasing \
-         replaying borrowers purging journal erasures deferred_gaps durability"
+         replaying spilled borrowers purging journal erasures deferred_gaps durability"
     );
     assert_eq!(names(PARTITION_KEYS).matches("seen_").count(), SEEN_SETS as usize);
     assert_eq!(names(WORKSPACE_KEYS), "key configs failures audit audit_reads");

@@ -109,6 +109,8 @@ includes!(
     "scripts/places",
     "scripts/policy",
     "scripts/time",
+    "spill/replies",
+    "spill/spill",
 );
 
 /// A script without the code that reads its inputs.

@@ -29,6 +29,10 @@ pub enum Occasion {
     Delayed,
     /// The backlog has reached half of its limits.
     Filling,
+    /// Events have waited for days at a disabled endpoint.
+    Waiting,
+    /// The oldest waiting events expire soon.
+    Aging,
     /// The endpoint has lost events to memory pressure, or to its own limits.
     Evicted,
     /// A bot filter has answered 200 in place of the receiver.
@@ -59,17 +63,19 @@ impl Occasion {
             WarningCause::Delayed => Self::Delayed,
             WarningCause::Filling => Self::Filling,
             WarningCause::Behind => Self::Behind,
+            WarningCause::Waiting => Self::Waiting,
+            WarningCause::Aging => Self::Aging,
         }
     }
 
     /// Whether it is about a large backlog.
     pub fn is_about_backlog(self) -> bool {
-        matches!(self, Self::Behind | Self::Delayed | Self::Filling | Self::Evicted)
+        matches!(self, Self::Behind | Self::Delayed | Self::Filling | Self::Aging | Self::Evicted)
     }
 
     /// Whether it only warns of what may come. Drops and losses have their own e-mails.
     pub fn looks_ahead(self) -> bool {
-        matches!(self, Self::Delayed | Self::Filling)
+        matches!(self, Self::Delayed | Self::Filling | Self::Waiting | Self::Aging)
     }
 
     /// Whether the endpoint was disabled.

@@ -56,13 +56,23 @@ impl Owner for SoleOwner {
 }
 
 fn archive(storage: recadero_archive::Storage, store: Arc<dyn Store>, clock: Clock) -> Archive {
-    let (policy, limits, telemetry) = (ArchivePolicy::default(), Policy::default().limits, Telemetry::default());
+    archive_under(&with_archive(), PARTITIONS, storage, store, clock)
+}
+
+pub fn archive_under(
+    policy: &Policy,
+    partitions: u16,
+    storage: recadero_archive::Storage,
+    store: Arc<dyn Store>,
+    clock: Clock,
+) -> Archive {
+    let (policy, limits, telemetry) = (policy.archive.unwrap(), policy.limits.clone(), Telemetry::default());
     Archive::new(Parts {
         event_types: EventTypes::new([]),
         plans: Policy::default().plans,
         storage,
         store,
-        partitions: PARTITIONS,
+        partitions,
         policy,
         limits,
         cipher: None,

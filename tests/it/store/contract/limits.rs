@@ -372,7 +372,10 @@ async fn resending_an_unknown_event_has_no_effect(open: &Open) {
     let fixture = fixture_with_limits(open, |_| {}).await;
     fixture.publish(&["1"]).await;
     for from in [ResendFrom::Kept, ResendFrom::Dropped] {
-        assert_eq!(resend(&fixture, from, &["1"]).await, ResendResult { done: vec![false], ready: vec![] });
+        assert_eq!(
+            resend(&fixture, from, &["1"]).await,
+            ResendResult { done: vec![false], ready: vec![], is_spilled: false }
+        );
         let missing = fixture.store.resend(&ws("w"), &ep("ep_none"), from, &ids(&["1", "2"])).await.expect("resend");
         assert_eq!(missing.done, [false, false]);
     }

@@ -34,6 +34,7 @@ use recadero_core::store::seek::Seek;
 
 use super::generate::Generator;
 use super::journal::{JournalOp, Parts};
+use super::spill::{self, SpillOp};
 use crate::rig::redis::Redis;
 use crate::store::backends::{ALL_PARTITIONS, EmptyStore};
 use crate::store::store_fixture::{due_round, erase_contact, maintenance_round};
@@ -100,6 +101,7 @@ pub enum Op {
     Unblock(LaneId, EventId, Unblock),
     EraseContact(WorkspaceId, EndpointId, ContactHash),
     Journal(JournalOp),
+    Spill(WorkspaceId, EndpointId, SpillOp),
 }
 
 /// Parts of results that later operations use.
@@ -147,6 +149,7 @@ impl Subject {
         let mut observed = Observed::default();
         let store = self.store();
         let result = match op {
+            Op::Spill(workspace, endpoint, op) => spill::apply(store, workspace, endpoint, op).await,
             Op::Journal(op) => self.parts.apply(store, op).await,
             Op::Pass(span) => {
                 self.fixture.clock.advance(*span);
@@ -218,6 +221,7 @@ impl Subject {
             Op::Maintain(partition) => {
                 let mut round: MaintenanceStep = maintenance_round(store, *partition).await;
                 round.late.sort();
+                round.spillable.sort();
                 round.ready.sort();
                 round.ready.dedup();
                 round.eviction_candidates.sort();

@@ -238,6 +238,12 @@ impl Generator {
                 ids.into_iter().collect(),
             ));
         }
+        if self.profile == Profile::Spill
+            && self.chance(10)
+            && let Some((workspace, endpoint)) = self.pick_busy_endpoint()
+        {
+            return Op::Spill(workspace, endpoint, super::spill::generate(&mut self.random));
+        }
         if let Some(op) = self.stay_behind() {
             return op;
         }

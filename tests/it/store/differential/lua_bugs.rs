@@ -268,7 +268,7 @@ const BUGS: &[Change] = &[
     // maintenance
     ("if endpoint.workspace.deletes_payloads then", "if false then"),
     ("(lane.is_tried == 0 or not may_send(lane.endpoint))", "lane.is_tried == 0"),
-    ("+ policy.backlog_age_ms > now then", "+ policy.backlog_age_ms >= now - 60000 then"),
+    (".age_ms > now then", ".age_ms >= now - 60000 then"),
     ("if expires_ms > now then", "if true then"),
     ("if Retention.has_recent_row(endpoint, event.seq) then break end", ""),
     ("time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
@@ -276,7 +276,7 @@ const BUGS: &[Change] = &[
     ("make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
     ("seq > after and not is_failure(elements[i])", "seq > after"),
     ("if age >= policy.log_payloads then return nil end", ""),
-    ("local until_ms = now - policy.dropped_retention_ms", "local until_ms = now"),
+    ("local until_ms = now - retention_ms", "local until_ms = now"),
     ("call('HINCRBY', partition, INACTIVE_BACKLOG_PREFIX .. old_status, -count)", ""),
     // history and memory
     ("local kept_recent = math.min(kept, spare_recent)", "local kept_recent = 0"),
@@ -420,7 +420,7 @@ const JOURNAL_BUGS: &[Change] = &[
     (" or (identity or '0') ~= args.read.identity then", " then"),
     ("if partition.gap == args.gap then", "if true then"),
     ("if time_of(line) > stored.until_ms then", "if false then"),
-    ("'erased_ms') or '0') ~= args.erased_ms then", "'erased_ms') or '0') == '' then"),
+    ("~= args.erased_ms then return archived_reply{} end", "== '' then return archived_reply{} end"),
     ("if not is_next_replay(endpoint, args.replay) or not has_room() then", "if not has_room() then"),
     (" or not has_room() then", " then"),
     ("if args.replay or #waiting_copies(endpoint, id) == 0 then", "if true then"),
@@ -434,7 +434,7 @@ const JOURNAL_BUGS: &[Change] = &[
     ("if next_from(lane, seq) == seq then", "if next_from(lane, seq) then"),
     (" and read_drop(drop).id == id then", " and false then"),
     ("if not string.find(' ' .. event.unknown,", "if false and string.find(' ' .. event.unknown,"),
-    ("policy.archives == 1 and has_texts == 1", "policy.archives == 1 and lane_count > 0"),
+    ("has_spilled) and has_texts == 1", "has_spilled) and lane_count > 0"),
     ("if args.were_missed and policy.archives == 1 then", "if false then"),
 ];
 

@@ -35,11 +35,13 @@ pub enum Profile {
     Moves,
     /// Workspaces add and remove addresses for notices.
     Addresses,
+    /// Batches, and backlogs that continue in an archive.
+    Spill,
 }
 
 impl Profile {
     /// A run can only be selected by name, or get fresh seeds, if its profile is listed here.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 18] = [
         Self::Plain,
         Self::Visits,
         Self::Batches,
@@ -57,6 +59,7 @@ impl Profile {
         Self::HealthyArchive,
         Self::Moves,
         Self::Addresses,
+        Self::Spill,
     ];
 
     pub fn named(name: &str) -> Option<Self> {
@@ -72,6 +75,7 @@ impl Profile {
             200..300 => Self::ClockSteps,
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
+            760..770 => Self::Spill,
             770..780 => Self::Addresses,
             780..790 => Self::Chat,
             790..800 => Self::Throttled,
@@ -93,7 +97,13 @@ impl Profile {
     pub fn has_batches(self) -> bool {
         matches!(
             self,
-            Self::Batches | Self::ClockSteps | Self::Postponements | Self::Timeouts | Self::Archive | Self::Moves
+            Self::Batches
+                | Self::ClockSteps
+                | Self::Postponements
+                | Self::Timeouts
+                | Self::Archive
+                | Self::Moves
+                | Self::Spill
         )
     }
 
@@ -106,7 +116,7 @@ impl Profile {
     }
 
     pub fn has_archive(self) -> bool {
-        matches!(self, Self::Archive | Self::UnbatchedArchive | Self::HealthyArchive)
+        matches!(self, Self::Archive | Self::UnbatchedArchive | Self::HealthyArchive | Self::Spill)
     }
 
     pub fn has_chat(self) -> bool {

@@ -1,11 +1,14 @@
 //! Records for tests. A test sets the fields that matter to it with struct update syntax.
 
+use super::Retention;
 use super::{Config, DroppedSummary, Endpoint};
 use crate::attempts::health::Health;
 use crate::ids::{EndpointId, EventType};
 use crate::settings::found_pace::Throttling;
 use crate::settings::policy::OnExhausted;
+use crate::settings::policy::Policy;
 use crate::settings::subscription::ALL_EVENTS;
+use crate::store::spill::BacklogRules;
 
 impl Config {
     /// The first version of an endpoint with one lane that subscribes to all events. It has no secret.
@@ -26,6 +29,8 @@ impl Endpoint {
             health: Health::default(),
             next_probe_ms: None,
             backlog_events: 0,
+            spill: None,
+            rules: BacklogRules::of(&Policy::default(), Retention::default(), false),
             oldest_ms: None,
             last_attempt: None,
             last_test: None,

@@ -13,9 +13,22 @@ use super::endpoint::EndpointState;
 impl EndpointState {
     pub fn warn_of_filling(&mut self, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
+        if self.waiting_events() > 0 && self.spills() {
+            return self.warn_of_age(operation);
+        }
         if self.backlog_warnings.warns_of_filling(self.backlog_events, self.backlog_bytes, &operation.policy.limits) {
             let notice = self.warning(WarningCause::Filling, now_ms);
             let notice = Notice { count: Some(self.backlog_events), ..notice };
+            operation.outbox(&self.workspace).record_unless_full(&notice);
+        }
+    }
+
+    fn warn_of_age(&mut self, operation: &mut Operation<'_>) {
+        let Some(oldest_ms) = self.oldest_ms() else { return };
+        let now_ms = operation.now_ms;
+        let age_ms = now_ms.saturating_sub(oldest_ms.max(self.dropped_list.restored_ms));
+        if let Some(cause) = self.backlog_warnings.warns_of_age(age_ms, self.rules, self.disabled.is_some(), now_ms) {
+            let notice = Notice { count: Some(self.waiting_events()), ..self.warning(cause, now_ms) };
             operation.outbox(&self.workspace).record_unless_full(&notice);
         }
     }
@@ -48,7 +61,7 @@ impl EndpointState {
     pub fn record_delay(&mut self, finding: Finding, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
         if self.watch_delay(now_ms) && self.delay_watch.look(finding, now_ms) {
-            let notice = Notice { count: Some(self.backlog_events), ..self.warning(WarningCause::Delayed, now_ms) };
+            let notice = Notice { count: Some(self.waiting_events()), ..self.warning(WarningCause::Delayed, now_ms) };
             operation.outbox(&self.workspace).record_unless_full(&notice);
         }
     }
@@ -66,14 +79,16 @@ impl EndpointState {
     pub fn progress(&self, now_ms: u64) -> Progress {
         let lengths = self.lanes.values().map(|lane| lane.queue.len() as u64 + u64::from(lane.current.is_some()));
         let newest = self.lanes.values().filter_map(|lane| lane.events().next_back());
+        let spilled = self.spilled.filter(|_| self.spilled_events() > 0);
         let last_drop = self.drops.back().map(|drop| &drop.event);
         let limit_drop = last_drop
             .filter(|drop| matches!(drop.state, EventState::Dropped(BacklogEvents | BacklogBytes | BacklogAge)));
         Progress {
             readings: self.readings,
             now: self.reading(now_ms),
-            longest_lane: lengths.max().unwrap_or(0),
-            newest_ms: newest.map(|(_, event)| event.at_ms).max(),
+            longest_lane: lengths.max().unwrap_or(0)
+                + self.spilled_events() / u64::from(self.generations.newest().lanes),
+            newest_ms: newest.map(|(_, event)| event.at_ms).chain(spilled.map(|spilled| spilled.newest_ms)).max(),
             limit_drop_ms: limit_drop.map(|drop| drop.at_ms),
         }
     }
@@ -84,6 +99,6 @@ impl EndpointState {
     }
 
     fn reading(&self, at_ms: u64) -> Reading {
-        Reading { at_ms, last_seq: self.last_seq, waiting: self.backlog_events }
+        Reading { at_ms, last_seq: self.last_seq, waiting: self.waiting_events() }
     }
 }

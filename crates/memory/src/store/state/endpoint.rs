@@ -23,6 +23,7 @@ use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Disabled, DroppedSummary, Endpoint};
 use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::spill::BacklogRules;
 
 use super::Operation;
 use super::attempts_log::{AttemptsLog, push_bounded};
@@ -30,6 +31,7 @@ use super::dropped_list::DroppedList;
 use super::error_quota::ErrorQuota;
 use super::lane::{Lane, NumberedEvents, number};
 use super::lane_generations::LaneGenerations;
+use super::spill::Spilled;
 use super::statistics::Statistics;
 
 /// The data of an endpoint.
@@ -58,6 +60,9 @@ pub struct EndpointState {
     pub backlog_events: u64,
     /// The total size of their bodies.
     pub backlog_bytes: u64,
+    pub spilled: Option<Spilled>,
+    /// They follow from the configuration and the workspace's retention.
+    pub rules: BacklogRules,
     /// When a lane was last postponed, and the number of its head, if the endpoint may lose events meanwhile.
     pub postponed: Option<(u64, u64)>,
     pub dropped_list: DroppedList,
@@ -81,7 +86,7 @@ pub struct EndpointState {
 }
 
 impl EndpointState {
-    pub fn new(workspace: WorkspaceId, id: EndpointId, config: Config, is_paused: bool) -> Self {
+    pub fn new(workspace: WorkspaceId, id: EndpointId, config: Config, is_paused: bool, rules: BacklogRules) -> Self {
         Self {
             workspace,
             id,
@@ -99,6 +104,8 @@ impl EndpointState {
             last_seq: 0,
             backlog_events: 0,
             backlog_bytes: 0,
+            spilled: None,
+            rules,
             postponed: None,
             dropped_list: DroppedList::default(),
             loss: None,
@@ -133,9 +140,10 @@ impl EndpointState {
         }
     }
 
-    /// When the oldest event in a lane was received.
+    /// When the oldest waiting event was received.
     pub fn oldest_ms(&self) -> Option<u64> {
-        self.lanes.values().filter_map(|lane| lane.events().next()).map(|(_, event)| event.at_ms).min()
+        let in_lanes = self.lanes.values().filter_map(|lane| lane.events().next()).map(|(_, event)| event.at_ms).min();
+        in_lanes.or(self.spill().filter(|spill| spill.events > 0).map(|spill| spill.since_ms))
     }
 
     /// The total size of the bodies in lanes and in the dropped list.
@@ -161,7 +169,9 @@ impl EndpointState {
             enable_epoch: self.enable_epoch,
             health: self.health.clone(),
             next_probe_ms: self.next_probe_ms(now_ms),
-            backlog_events: self.backlog_events,
+            backlog_events: self.waiting_events(),
+            spill: self.spill(),
+            rules: self.rules,
             oldest_ms: self.oldest_ms(),
             last_attempt: self.attempts_log.last_attempt().cloned(),
             last_test: self.attempts_log.last_test().cloned(),
@@ -176,7 +186,7 @@ impl EndpointState {
             swallowed: self.swallowed,
             dropped: DroppedSummary {
                 gone: self.gone().events,
-                ..self.dropped_list.summary(policy.limits.dropped_retention)
+                ..self.dropped_list.summary(self.rules.dropped_retention)
             },
             on_exhausted: self.config.on_exhausted.unwrap_or(policy.on_exhausted),
         }
@@ -186,13 +196,18 @@ impl EndpointState {
     /// lane generation has events.
     pub fn append(&mut self, id: &LaneId, event: QueuedEvent, now_ms: u64) -> bool {
         self.last_seq += 1;
+        self.push(id, self.last_seq, event, now_ms)
+    }
+
+    /// The same for an event that has its number.
+    pub fn push(&mut self, id: &LaneId, seq: u64, event: QueuedEvent, now_ms: u64) -> bool {
         self.backlog_events += 1;
         self.backlog_bytes += event.body.len() as u64;
         self.generations.mark_used(id.generation);
         let is_oldest = id.generation == self.generations.oldest();
         let lane = self.lanes.entry(id.clone()).or_insert_with(|| Lane::new(id.clone()));
         let was_idle = lane.is_idle();
-        lane.queue.insert(self.last_seq, Arc::new(event));
+        lane.queue.insert(seq, Arc::new(event));
         match (was_idle, is_oldest) {
             (true, true) => lane.make_ready(now_ms),
             (true, false) => lane.hold(now_ms),
@@ -316,7 +331,7 @@ impl EndpointState {
     /// Warns the owner if dropped events expire soon.
     pub fn warn_of_expiring_drops(&mut self, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
-        if self.dropped_list.warnings.warns_of_expiry(operation.policy.limits.dropped_retention, now_ms) {
+        if self.dropped_list.warnings.warns_of_expiry(self.rules.dropped_retention, now_ms) {
             let notice = self.warning(WarningCause::Expiring, now_ms);
             let notice = Notice { count: Some(self.dropped_list.count()), ..notice };
             operation.outbox(&self.workspace).record_unless_full(&notice);
@@ -437,8 +452,8 @@ impl EndpointState {
     /// Updates [`EndpointState::held`].
     pub fn count_inactive_backlog(&mut self) {
         let status = self.status();
-        let is_held = status != EndpointStatus::Enabled && self.backlog_events > 0;
-        self.held = is_held.then_some((status, self.backlog_events));
+        let is_held = status != EndpointStatus::Enabled && self.waiting_events() > 0;
+        self.held = is_held.then_some((status, self.waiting_events()));
     }
 
     /// A notice about this endpoint.

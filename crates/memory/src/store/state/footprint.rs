@@ -53,7 +53,7 @@ impl EndpointState {
     }
 
     fn can_be_behind(&self, policy: &Policy) -> bool {
-        policy.evict_behind && self.backlog_events > 0 && self.may_send() && !self.is_inactive()
+        policy.evict_behind && !self.spills() && self.backlog_events > 0 && self.may_send() && !self.is_inactive()
     }
 
     pub fn footprint(&self, policy: &Policy, now_ms: u64) -> Footprint {
@@ -67,6 +67,11 @@ impl EndpointState {
         let dropped = self.dropped_list.bytes + self.dropped_list.count() * EVENT_BYTES;
         let ([recent, failures, summaries], drops) = (self.attempts_log.counts(), self.drops.len() as u64);
         let spare = |count: u64| count.saturating_sub(ROWS_FLOOR);
+        let evictable = match self.spills() {
+            true if self.has_many_dropped() => dropped,
+            true => 0,
+            false => waiting - leased + dropped,
+        };
         Footprint {
             waiting,
             dropped,
@@ -74,7 +79,7 @@ impl EndpointState {
             ids: 0,
             spare_deliveries: payloads + spare(recent) * ROW_BYTES + summaries * SUMMARY_BYTES,
             spare_failures: spare(failures) * ROW_BYTES + spare(drops) * SUMMARY_BYTES,
-            evictable: if self.is_inactive() { waiting - leased + dropped } else { 0 },
+            evictable: if self.is_inactive() { evictable } else { 0 },
             behind: if self.is_behind_or_postponed(policy, now_ms) { waiting - leased + dropped } else { 0 },
         }
     }

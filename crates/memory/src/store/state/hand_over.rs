@@ -35,8 +35,9 @@ impl EndpointState {
             return HandoverStep::More(removed as u64);
         }
         self.drops.retain(|dropped| dropped.event.seq > last_seq);
+        let spilled = self.advance_cursor(last_seq);
         self.enable(EnableReason::Manual, operation);
-        HandoverStep::Done(removed as u64)
+        HandoverStep::Done(removed as u64 + spilled)
     }
 
     /// The lowest number of a waiting event.

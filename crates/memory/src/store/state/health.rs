@@ -83,7 +83,7 @@ impl EndpointState {
 
     /// A gentle start ends when no event waits. A found pace does not.
     pub fn end_start_if_empty(&mut self) {
-        if self.backlog_events == 0 {
+        if self.backlog_events == 0 && self.spilled.is_none() {
             self.health.pace.ramp = self.health.pace.found();
         }
     }
@@ -215,7 +215,7 @@ impl EndpointState {
     /// Whether events wait because of the endpoint's rate, a gentle start or a found pace.
     pub fn is_paced(&self, now_ms: u64) -> bool {
         let may_send = self.may_send() && self.health.probe.is_none();
-        may_send && self.backlog_events > 0 && self.health.pace.delays_events(now_ms)
+        may_send && self.waiting_events() > 0 && self.health.pace.delays_events(now_ms)
     }
 
     /// The held lanes of the oldest generation, those that have waited longest first.

@@ -17,7 +17,7 @@ pub struct LaneGeneration {
     pub number: u32,
     pub lanes: u16,
     /// The number of the first event that it can have.
-    first_seq: u64,
+    pub first_seq: u64,
     /// Whether it ever had an event.
     is_used: bool,
 }

@@ -42,11 +42,15 @@ impl EndpointState {
     }
 
     pub fn count_lost(&mut self, seq: u64, event: &QueuedEvent, now_ms: u64) {
+        self.count_lost_at(seq, event.at_ms, event.resend, now_ms);
+    }
+
+    pub fn count_lost_at(&mut self, seq: u64, queued_ms: u64, is_copy: bool, now_ms: u64) {
         self.dropped_list.gone.add(seq);
         let event = LostEvent {
             seq,
-            queued_ms: event.at_ms,
-            is_copy: event.resend,
+            queued_ms,
+            is_copy,
             last_seq: self.last_seq,
             enable_epoch: self.enable_epoch,
             is_enabled: self.disabled.is_none(),

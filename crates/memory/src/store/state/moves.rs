@@ -83,7 +83,7 @@ impl EndpointState {
 }
 
 /// Whether the last event of a lane is neither its current one nor a follower.
-fn can_move_from(lane: &Lane) -> bool {
+pub fn can_move_from(lane: &Lane) -> bool {
     lane.queue.len() > lane.followers()
 }
 

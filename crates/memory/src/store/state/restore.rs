@@ -35,13 +35,17 @@ impl EndpointState {
                 continue;
             }
             let bytes = event.body.len() as u64;
-            if self.backlog_events >= limits.backlog_events || self.backlog_bytes + bytes > limits.backlog_bytes {
+            let fits =
+                self.backlog_events < limits.backlog_events && self.backlog_bytes + bytes <= limits.backlog_bytes;
+            if !fits && !self.spills() {
                 next = None;
                 break;
             }
             self.record_requeued(seq, seq, &event, operation);
             self.restore_event(seq, event, now_ms);
-            self.borrow_if_needed(operation.policy);
+            if !self.spills() {
+                self.borrow_if_needed(operation.policy);
+            }
             (restored, restored_bytes) = (restored + 1, restored_bytes + bytes);
             if restored_bytes >= RESTORE_STEP_BYTES {
                 next = Some(seq);

@@ -73,6 +73,7 @@ impl PartitionCopy<'_> {
             is_enabled: is_enabled.into(),
             enable_epoch: old.enable_epoch.into(),
             last_seq: old.last_seq,
+            spilled_from: 0,
             events_bound: waiting_events,
             bytes_bound: copy.queues.values().map(|queue| queue.waiting_bytes).sum::<u64>() + dropped_bytes,
             config_version: copy.config.version,
