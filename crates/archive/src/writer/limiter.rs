@@ -6,7 +6,7 @@
 //! Each process finds that out by its own clock. Rejected:
 //!
 //! - The age of a journal's first record. It is also high when the writer has just returned, or has much to catch up on.
-//! - A stall of each journal. Quiet workspaces would lose their records while the writer is busy with another's import.
+//! - As little patience with each journal. Quiet workspaces would lose their records while the writer is busy with another's import.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -29,6 +29,9 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// After so long without a look, the store was away, which also stops the writer.
 const BLIND_AFTER: Duration = Duration::from_secs(30);
 
+/// One journal that gets no file for longer than any round of the writer has stalled by itself, and holds up nobody.
+const STUCK_AFTER: Duration = Duration::from_mins(15);
+
 /// Near memory pressure, the intake waits while the journals take more of a node's memory. The writer hurries from less on.
 const TIGHT_PERCENT: u64 = 5;
 
@@ -46,11 +49,12 @@ impl Archive {
                 // Without a deliverer, nothing is gained by taking more events.
                 let census = self.parts.store.census();
                 let has_writer = writes || !census.is_some_and(|census| census.of(Role::Deliverer).is_missing());
-                if progress.has_stalled(&journals, has_writer, write_time(&self.parts.policy), Instant::now()) {
-                    self.cut_excess(store, &journals).await;
-                } else {
-                    holds_intake = self.is_too_much(&journals).await;
-                }
+                let now = Instant::now();
+                let has_stalled = progress.has_stalled(&journals, has_writer, write_time(&self.parts.policy), now);
+                let (stalled, moving): (Vec<_>, Vec<_>) =
+                    journals.iter().cloned().partition(|journal| has_stalled || progress.is_stuck(journal, now));
+                self.cut_excess(store, &stalled).await;
+                holds_intake = self.is_too_much(&moving).await;
                 self.report_backlog(&journals, holds_intake);
             }
             self.intake_gate.set_closed(holds_intake);
@@ -103,7 +107,8 @@ fn of_node(journals: &[JournalStatus], node: &NodeMemory) -> Vec<JournalStatus> 
 /// What a process has seen of the writers.
 #[derive(Default)]
 struct Progress {
-    trims: BTreeMap<Partition, u64>,
+    /// The trims of each journal, and since when it has had records and no further trim.
+    trims: BTreeMap<Partition, (u64, Instant)>,
     looked_at: Option<Instant>,
     /// When the storage counts as stalled, unless it takes records before. `None` while it has none to take.
     stalls_at: Option<Instant>,
@@ -117,7 +122,11 @@ impl Progress {
         let is_first_look = self.looked_at.replace(now).is_none_or(|earlier| now - earlier >= BLIND_AFTER);
         let mut has_written = false;
         for journal in journals {
-            has_written |= self.trims.insert(journal.partition, journal.trims).is_some_and(|it| it != journal.trims);
+            let (trims, since) = self.trims.entry(journal.partition).or_insert((journal.trims, now));
+            has_written |= *trims != journal.trims;
+            if *trims != journal.trims || journal.oldest_ms.is_none() || is_first_look || !has_writer {
+                (*trims, *since) = (journal.trims, now);
+            }
         }
         if !has_writer || journals.iter().all(|journal| journal.oldest_ms.is_none()) {
             self.stalls_at = None;
@@ -128,6 +137,10 @@ impl Progress {
             self.stalls_at = Some(now + patience);
         }
         self.stalls_at.is_some_and(|stalls_at| stalls_at <= now)
+    }
+
+    fn is_stuck(&self, journal: &JournalStatus, now: Instant) -> bool {
+        self.trims.get(&journal.partition).is_some_and(|(_, since)| now - *since >= STUCK_AFTER)
     }
 }
 
@@ -165,6 +178,17 @@ mod tests {
             stalled_at(true, |second| if (50..500).contains(&second) { vec![] } else { vec![old()] }),
             Some(600)
         );
+    }
+
+    #[test]
+    fn a_journal_that_is_never_written_is_stuck_although_another_is_written() {
+        let (mut progress, start) = (Progress::default(), Instant::now());
+        for second in (0..1_000).step_by(10) {
+            let journals = [journal(1_000), JournalStatus { partition: Partition(1), trims: second, ..journal(1_000) }];
+            let now = start + Duration::from_secs(second);
+            assert!(!progress.has_stalled(&journals, true, Duration::from_secs(100), now));
+            assert_eq!(journals.map(|journal| progress.is_stuck(&journal, now)), [second >= 900, false]);
+        }
     }
 
     #[test]
