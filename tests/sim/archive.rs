@@ -18,11 +18,11 @@ use recadero_core::settings::policy::Policy;
 use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents};
 use recadero_core::store::archive::Archive as _;
 use recadero_core::store::event_log::EventQuery;
+use recadero_core::store::journal::spill::{Refill, Refilled, Shrink, SpillState, SpillStore};
 use recadero_core::store::journal::{
     ArchiveLink, ArchivedResend, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
 };
 use recadero_core::store::seek::Seek;
-use recadero_core::store::spill::{Refill, Refilled, Shrink, SpillState, SpillStore};
 use recadero_core::store::{QueryStore as _, Result, Store};
 use tokio::time::Instant;
 

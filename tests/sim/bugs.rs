@@ -562,8 +562,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::RestoresBeyondLimit,
         file: "crates/memory/src/store/state/restore.rs",
-        correct: "self.backlog_events >= limits.backlog_events",
-        wrong: "false",
+        correct: "self.backlog_events < limits.backlog_events",
+        wrong: "true",
     },
     Patch {
         bug: Bug::RestoresToNewestLanes,

@@ -1,4 +1,4 @@
-//! The feed of backlogs that [continue in the archive](recadero_core::store::spill). It keeps their lanes at the right size.
+//! The feed of backlogs that [continue in the archive](recadero_core::store::journal::spill). It keeps their lanes at the right size.
 //!
 //! Each endpoint has a loop of its own, so none waits for another's reads. A step changes the store in one operation, which names the
 //! cursor and the last erasure that it has read. A crash or a second feed thus repeats nothing.
@@ -18,7 +18,7 @@ use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::memory_pressure::{bytes_to_free, is_near_pressure};
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::dropped_events::DroppedEvents;
-use recadero_core::store::spill::{Shrink, SpillState, Window};
+use recadero_core::store::journal::spill::{Shrink, SpillState, Window};
 use tokio::time::{Instant, sleep, timeout};
 
 use self::read::Wanted;

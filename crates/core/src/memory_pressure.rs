@@ -10,7 +10,7 @@
 //! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind], or
 //!    that an egress outage has postponed
 //!
-//! Other records for the archive count as memory that is about to be freed. A backlog that may [spill](crate::store::spill) does so
+//! Other records for the archive count as memory that is about to be freed. A backlog that may [spill](crate::store::journal::spill) does so
 //! from 75 % on, and loses no waiting event.
 //!
 //! Borrowed memory does not count towards pressure, the faster sweep or early archive files. While borrowed events can pay for a

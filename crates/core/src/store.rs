@@ -103,20 +103,19 @@ pub mod replays;
 pub mod scans;
 #[cfg(any(test, feature = "testing"))]
 pub mod short_forms;
-pub mod spill;
 
 pub use admin::{AdminStore, erasure, hand_over, restore};
 pub use append::AppendStore;
 pub use audit::AuditStore;
 pub use ephemeral::EphemeralStore;
 pub use erasure::ErasureStore;
+pub use journal::spill::SpillStore;
 pub use lease::LeaseStore;
 pub use maintenance::MaintenanceStore;
 pub use membership::MembershipStore;
 pub use outbox::OutboxStore;
 pub use queries::{QueryStore, history, notice_status, overview, queue_place, retrying_lane, search, seek};
 pub use replays::ReplayStore;
-pub use spill::SpillStore;
 
 pub use crate::observe::store_status::StoreError;
 

@@ -42,8 +42,8 @@ use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::{Omissions, StorePart};
+use recadero_core::store::journal::spill::Spillable;
 use recadero_core::store::maintenance::{MaintenanceStep, PartitionStats};
-use recadero_core::store::spill::Spillable;
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
 

@@ -10,10 +10,10 @@ use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
-use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::spill::{
+use recadero_core::store::journal::spill::{
     BacklogRules, Refill, Refilled, SHRINK_EVENTS_MAX, Shrink, Spill, SpillState, SpillStore, Window,
 };
+use recadero_core::store::queued_event::QueuedEvent;
 
 use self::scripts::{BeginSpill, ReadSpill, RefillLanes, RulesReply, ShrinkLanes, SpillReply, SpilledEvent};
 use crate::RedisStore;

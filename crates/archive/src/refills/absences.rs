@@ -1,7 +1,7 @@
 //! Decides what has become of spilled events that the archive does not show.
 
 use recadero_core::process::clock::millis;
-use recadero_core::store::spill::{Absence, Refill};
+use recadero_core::store::journal::spill::{Absence, Refill};
 
 use super::read::Wanted;
 use crate::entries::Key;

@@ -8,8 +8,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::journal::spill::{Absence, Refill, Spill, Window};
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::spill::{Absence, Refill, Spill, Window};
 
 use super::absences;
 use crate::Archive;

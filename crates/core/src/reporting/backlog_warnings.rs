@@ -1,14 +1,15 @@
 //! When the owner of an endpoint is warned that its backlog fills up, and that the backlog of a disabled one is full.
 //!
-//! A backlog that may [spill](crate::store::spill) never fills up. Its owner is reminded of it instead, and warned of its age.
+//! A backlog that may [spill](crate::store::journal::spill) never fills up. Its owner is reminded of it instead, and warned of its age.
 //!
 //! Maintenance compares a backlog with its limits. Rejected: doing so in each append, which every event would pay for.
+
+use std::time::Duration;
 
 use super::drop_warnings::expiry_warning_after_ms;
 use super::notice::WarningCause;
 use crate::process::clock::HOUR_MS;
 use crate::settings::policy::Limits;
-use crate::store::spill::BacklogRules;
 
 /// The owner of a disabled endpoint is reminded when its oldest event has this age.
 pub const REMINDER_AFTER_MS: u64 = 72 * HOUR_MS;
@@ -53,11 +54,11 @@ impl BacklogWarnings {
     pub fn warns_of_age(
         &mut self,
         age_ms: u64,
-        rules: BacklogRules,
+        age_max: Duration,
         is_disabled: bool,
         now_ms: u64,
     ) -> Option<WarningCause> {
-        let (cause, last_ms) = if age_ms >= expiry_warning_after_ms(rules.age) {
+        let (cause, last_ms) = if age_ms >= expiry_warning_after_ms(age_max) {
             (WarningCause::Aging, &mut self.aging_warned_ms)
         } else if is_disabled && age_ms >= REMINDER_AFTER_MS {
             (WarningCause::Waiting, &mut self.reminded_ms)

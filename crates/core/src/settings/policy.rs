@@ -100,7 +100,7 @@ pub struct ArchivePolicy {
     pub buffer_bytes: u64,
     /// Which events are kept.
     pub events: ArchivedEvents,
-    /// Whether [backlogs continue](crate::store::spill) in it. No option sets this, and it needs storage format 9.
+    /// Whether [backlogs continue](crate::store::journal::spill) in it. No option sets this, and it needs storage format 9.
     pub holds_backlogs: bool,
     /// Whether events then wait, and dropped ones are kept, for as long as it keeps them. An operator's own limit wins.
     pub extends_backlog_age: bool,
@@ -240,7 +240,7 @@ pub struct Limits {
     pub backlog_events: u64,
     /// Maximum total size of the bodies of waiting and dropped events, in bytes.
     pub backlog_bytes: u64,
-    /// How long an event can wait, unless the [archive extends that](crate::store::spill::BacklogRules).
+    /// How long an event can wait, unless the [archive extends that](crate::store::journal::spill::BacklogRules).
     pub backlog_age: Duration,
     /// How many dropped events are kept for resending.
     pub dropped_events: u64,

@@ -21,6 +21,7 @@
 
 mod cuts;
 mod link;
+pub mod spill;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -7,8 +7,8 @@ use async_trait::async_trait;
 
 use super::Result;
 use super::dropped_events::DroppedEvents;
+use super::journal::spill::Spillable;
 use super::moves::MoveStep;
-use super::spill::Spillable;
 use crate::attempts::endpoint_status::EndpointStatus;
 use crate::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use crate::memory_pressure::EvictionCandidate;

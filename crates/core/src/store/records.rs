@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::secrecy::{ShownResponse, Unmasked, UrlPart};
-use super::spill::{BacklogRules, Spill};
+use super::journal::spill::{BacklogRules, Spill};
 use crate::attempts::attempt::{ConnectTimes, Outcome, SuccessRule};
 use crate::attempts::batch::{BatchLabel, BatchLimits, BatchVerdict};
 use crate::attempts::endpoint_status::EndpointStatus;
@@ -688,6 +688,6 @@ pub struct ResendResult {
     pub done: Vec<bool>,
     /// Lanes that became ready.
     pub ready: Vec<LaneId>,
-    /// Whether the endpoint [spills](super::spill), so that nothing was resent.
+    /// Whether the endpoint [spills](super::journal::spill), so that nothing was resent.
     pub is_spilled: bool,
 }

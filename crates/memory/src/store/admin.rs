@@ -8,13 +8,13 @@ use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::journal::Erased;
+use recadero_core::store::journal::spill::BacklogRules;
 use recadero_core::store::records::{
     Attempt, AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, StatusChange, Unblock,
     WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreRequest, RestoreStep};
 use recadero_core::store::scans::{Discard, Enabling};
-use recadero_core::store::spill::BacklogRules;
 use recadero_core::store::{AdminStore, Result};
 
 use super::MemoryStore;

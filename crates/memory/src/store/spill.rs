@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::store::Result;
-use recadero_core::store::spill::{Refill, Refilled, Shrink, SpillState, SpillStore};
+use recadero_core::store::journal::spill::{Refill, Refilled, Shrink, SpillState, SpillStore};
 
 use super::MemoryStore;
 

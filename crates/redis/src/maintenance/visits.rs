@@ -14,9 +14,9 @@ use recadero_core::process::clock::millis;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::journal::spill::{Spillable, Window};
 use recadero_core::store::lease::LEASE_MARGIN;
 use recadero_core::store::maintenance::MaintenanceStep;
-use recadero_core::store::spill::{Spillable, Window};
 use recadero_core::store::{Result, StoreError};
 
 use super::EndpointPath as Path;

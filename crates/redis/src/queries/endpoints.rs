@@ -15,8 +15,8 @@ use recadero_core::settings::found_pace::Throttling;
 use recadero_core::settings::pace::{Pace, Ramp, RampReason};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Result;
+use recadero_core::store::journal::spill::{BacklogRules, Spill};
 use recadero_core::store::records::{Disabled, DroppedSummary, Endpoint};
-use recadero_core::store::spill::{BacklogRules, Spill};
 use redis::Pipeline;
 
 use super::scripts::{EndpointReply, ProgressReply, ReadEndpoints};

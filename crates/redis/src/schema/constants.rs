@@ -22,6 +22,7 @@ use recadero_core::settings::found_pace::{
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, Ramp, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
+use recadero_core::store::journal::spill;
 use recadero_core::store::journal::{ERASURES_BYTES_MAX, ERASURES_REFUSED_MS_MAX, Erased, POSITIONS_PER_MS};
 use recadero_core::store::lease::POSTPONEMENT_MAX;
 use recadero_core::store::moves::MOVE_STEP_BYTES;
@@ -29,7 +30,6 @@ use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, NOTICE_LEASE, NOTICE_P
 use recadero_core::store::records::TEST_ROWS;
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use recadero_core::store::restore::RESTORE_STEP_BYTES;
-use recadero_core::store::spill;
 
 use super::texts::{
     ABSENT, DropText, EndedGenerationText, FailureText, GenerationListText, GenerationText, MetadataText,

@@ -1,4 +1,4 @@
--- A backlog that continues in the archive. The rules are those of `store::spill`.
+-- A backlog that continues in the archive. The rules are those of `store::journal::spill`.
 --
 -- The field `spilled_from` of the endpoint's record is the cursor plus one, or 0. While it is set, the partition's set `spilled`
 -- has the endpoint, and its hash has these fields:

@@ -4,8 +4,8 @@ use rand::RngExt as _;
 use rand::rngs::StdRng;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use recadero_core::store::Store;
+use recadero_core::store::journal::spill::{Absence, Refill, Shrink, Spill, Window};
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::spill::{Absence, Refill, Shrink, Spill, Window};
 
 use crate::store::backends::PARTITIONS;
 

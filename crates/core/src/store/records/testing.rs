@@ -1,14 +1,12 @@
 //! Records for tests. A test sets the fields that matter to it with struct update syntax.
 
-use super::Retention;
-use super::{Config, DroppedSummary, Endpoint};
+use super::{Config, DroppedSummary, Endpoint, Retention};
 use crate::attempts::health::Health;
 use crate::ids::{EndpointId, EventType};
 use crate::settings::found_pace::Throttling;
-use crate::settings::policy::OnExhausted;
-use crate::settings::policy::Policy;
+use crate::settings::policy::{OnExhausted, Policy};
 use crate::settings::subscription::ALL_EVENTS;
-use crate::store::spill::BacklogRules;
+use crate::store::journal::spill::BacklogRules;
 
 impl Config {
     /// The first version of an endpoint with one lane that subscribes to all events. It has no secret.

@@ -27,7 +27,8 @@ impl EndpointState {
         let Some(oldest_ms) = self.oldest_ms() else { return };
         let now_ms = operation.now_ms;
         let age_ms = now_ms.saturating_sub(oldest_ms.max(self.dropped_list.restored_ms));
-        if let Some(cause) = self.backlog_warnings.warns_of_age(age_ms, self.rules, self.disabled.is_some(), now_ms) {
+        if let Some(cause) = self.backlog_warnings.warns_of_age(age_ms, self.rules.age, self.disabled.is_some(), now_ms)
+        {
             let notice = Notice { count: Some(self.waiting_events()), ..self.warning(cause, now_ms) };
             operation.outbox(&self.workspace).record_unless_full(&notice);
         }

@@ -19,11 +19,11 @@ use recadero_core::settings::found_pace::Throttling;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::journal::Record;
+use recadero_core::store::journal::spill::BacklogRules;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Disabled, DroppedSummary, Endpoint};
 use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_core::store::retrying_lane::RetryingLane;
-use recadero_core::store::spill::BacklogRules;
 
 use super::Operation;
 use super::attempts_log::{AttemptsLog, push_bounded};

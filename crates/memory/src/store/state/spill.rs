@@ -1,8 +1,8 @@
-//! The part of a backlog that waits only in the archive. The rules are those of [`spill`](recadero_core::store::spill).
+//! The part of a backlog that waits only in the archive. The rules are those of [`spill`](recadero_core::store::journal::spill).
 
 use recadero_core::reporting::notice::{DropReason, NoticeKind};
 use recadero_core::settings::policy::Limits;
-use recadero_core::store::spill::{
+use recadero_core::store::journal::spill::{
     Absence, Refill, Refilled, SHRINK_EVENTS_MAX, STEP, Shrink, Spill, Spillable, Window, is_large,
 };
 

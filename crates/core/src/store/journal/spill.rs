@@ -1,7 +1,7 @@
-//! A backlog that continues in the [archive](super::archive).
+//! A backlog that continues in the [archive](crate::store::archive).
 //!
 //! An endpoint that may do so *spills* where it would otherwise borrow memory or lose events. Its lanes keep the oldest events.
-//! A new one gets its number and goes only to the [journal](super::journal). The *cursor* is the highest number that does not
+//! A new one gets its number and goes only to the [journal](super). The *cursor* is the highest number that does not
 //! wait there. The archive's feed moves it: up by a [`Refill`] of the lanes, and down by a [`Shrink`]. A refill that reaches the
 //! endpoint's last number ends the spill.
 //!
@@ -24,13 +24,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::Result;
-use super::queued_event::QueuedEvent;
-use super::records::Retention;
 use crate::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use crate::process::clock::HOUR_MS;
 use crate::reporting::notice::DropReason;
 use crate::settings::policy::{Limits, Policy};
+use crate::store::Result;
+use crate::store::queued_event::QueuedEvent;
+use crate::store::records::Retention;
 
 /// What a refill adds at most. It is also what the lanes of an endpoint keep while it sends nothing.
 pub const STEP: Window = Window { events: 250, bytes: 1 << 20 };
