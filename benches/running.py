@@ -46,16 +46,22 @@ class Receiver(socketserver.StreamRequestHandler):
     # When each event arrived whose id begins with `timed-`.
     arrivals: dict[str, float] = {}  # noqa: RUF012
 
+    # Each gets the path and the body of every request.
+    watchers: list[Callable[[bytes, bytes], None]] = []  # noqa: RUF012
+
     def handle(self) -> None:
         while first := self.rfile.readline():
             length = 0
             while line := self.rfile.readline().strip():
                 if line.lower().startswith(b"content-length:"):
                     length = int(line.split(b":")[1])
-            for event_id in re.findall(rb"timed-\d+", self.rfile.read(length)):
+            body = self.rfile.read(length)
+            for event_id in re.findall(rb"timed-\d+", body):
                 self.arrivals.setdefault(event_id.decode(), time.monotonic())
             path = first.split()[1]
             self.counts[path] += 1
+            for watch in self.watchers:
+                watch(path, body)
             if path == b"/slow":
                 time.sleep(SLOW_SECONDS)
             status = b"500 Internal Server Error" if path == b"/down" else b"200 OK"

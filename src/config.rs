@@ -43,7 +43,7 @@ use recadero_core::messaging::publisher::DEFAULT_EXCHANGE;
 use recadero_core::process::roles::Roles;
 use recadero_core::security::sensitive::Sensitive;
 use recadero_core::security::tls::client_name;
-use recadero_core::settings::policy::{Limits, MailServer, MenuPath, Plans, Policy, Quota};
+use recadero_core::settings::policy::{ArchivePolicy, Limits, MailServer, MenuPath, Plans, Policy, Quota};
 use recadero_core::webhook::guard::Guard;
 use recadero_notify::smtp::{Sender, SmtpRelay};
 use recadero_redis::{Access, Address, Durability, Encryption};
@@ -219,7 +219,11 @@ impl ServeOptions {
             inflight_max: options.limits.max_inflight,
             slow_max: options.limits.max_slow,
             policy: Policy {
-                archive: options.archive.policy(),
+                archive: options.archive.policy().map(|archive| ArchivePolicy {
+                    extends_backlog_age: options.limits.backlog_max_age.is_none(),
+                    extends_dropped_retention: options.limits.dropped_retention.is_none(),
+                    ..archive
+                }),
                 menu_path: menu_path.clone(),
                 mail_accent: options.console.console_accent.map(|accent| accent.readable()[0].clone()),
                 egress_addresses: options.deliveries.egress_addresses.clone(),
@@ -469,9 +473,9 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
             endpoints: limits.max_endpoints,
             backlog_events: limits.backlog_max_events,
             backlog_bytes: limits.backlog_max_bytes,
-            backlog_age: limits.backlog_max_age,
+            backlog_age: limits.backlog_max_age.unwrap_or(Limits::default().backlog_age),
             dropped_events: limits.dropped_max_events,
-            dropped_retention: limits.dropped_retention,
+            dropped_retention: limits.dropped_retention.unwrap_or(Limits::default().dropped_retention),
             log_attempts: limits.log_attempts,
             log_events: limits.log_events,
             log_age: limits.log_max_age,

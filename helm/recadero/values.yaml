@@ -277,15 +277,15 @@ config:
   # Evict the oldest events of endpoints whose own rate or receiver is too slow, if Redis would otherwise fill up and stop
   # the intake for other workspaces.
   evict-behind: true
-  # Maximum time that an event waits.
-  # @schema {$ref: "#/definitions/duration"}
-  backlog-max-age: 72h
+  # Maximum time that an event waits. If empty, as long as the archive keeps it, and at least 72h.
+  # @schema {$ref: "#/definitions/durationOrEmpty"}
+  backlog-max-age: ""
   # Number of dropped events per endpoint to keep for resending.
   # @schema {minimum: 0}
   dropped-max-events: 10000
-  # How long to keep dropped events for resending.
-  # @schema {$ref: "#/definitions/duration"}
-  dropped-retention: 72h
+  # How long to keep dropped events for resending. If empty, as long as the archive keeps them, and at least 72h.
+  # @schema {$ref: "#/definitions/durationOrEmpty"}
+  dropped-retention: ""
   # Number of attempts to keep in the log of an endpoint.
   # @schema {minimum: 1}
   log-attempts: 500

@@ -18,6 +18,7 @@ use recadero_api::serve::{self, OPS_CONNECTIONS_MAX, TrustedProxies, listen, ser
 use recadero_api::{AdminTokens, WorkspaceTokens};
 use recadero_archive::Archive;
 use recadero_core::flow::backoff::Backoff;
+use recadero_core::ids::Partition;
 use recadero_core::messaging::broker::Broker;
 use recadero_core::messaging::publisher::Publisher;
 use recadero_core::messaging::rejects::RejectedMessages;
@@ -194,6 +195,7 @@ async fn run_service(
 
     let result = match connect_store(options, &settings, &telemetry, &stop).await? {
         Some(store) => {
+            require_archive_for_backlogs(&*store, &settings).await?;
             missing::log_workspaces(store.clone(), &settings);
             store.report_roles(move || working.current());
             tokio::spawn(ignored.write(store.clone(), Clock::system()));
@@ -343,6 +345,23 @@ fn require_safeguards(
         }
     }
     if missing.is_empty() { Ok(()) } else { Err(MissingSafeguards(missing)) }
+}
+
+/// Without the archive, a deliverer would leave the events there waiting, and let those in Redis expire early.
+async fn require_archive_for_backlogs(store: &dyn Store, settings: &Settings) -> Result<(), ConfigError> {
+    if !settings.roles.deliverer || settings.archive.is_some() {
+        return Ok(());
+    }
+    let partitions: Vec<_> = (0..settings.store.partitions).map(Partition).collect();
+    // A damaged partition must not keep the others from being served.
+    let spilled = store.spilled(&partitions).await.unwrap_or_default();
+    let Some((workspace, endpoint)) = spilled.first() else { return Ok(()) };
+    let problem = format!(
+        "is missing, but {} backlogs continue in the archive, such as that of {endpoint} in {workspace}; set it again, and remove it \
+         when these endpoints have caught up, have discarded their backlog or are deleted",
+        spilled.len()
+    );
+    Err(ConfigError::new("archive-url", problem))
 }
 
 /// A store that refuses its options is an error of the configuration.

@@ -44,6 +44,8 @@ pub struct ArchiveOptions {
     pub archive_interval: Duration,
     /// Maximum size of the records that wait in Redis for the archive; beyond it the intake waits, or, if the storage
     /// has stalled, the largest workspaces lose their oldest records
+    ///
+    /// While a backlog continues in the archive, a stall loses no records as long as Redis is less than 75 % full.
     #[arg(long, env = "RECADERO_ARCHIVE_BUFFER_BYTES", value_name = "SIZE")]
     #[arg(default_value = "256MiB", value_parser = size(1 << 10..=1 << 40))]
     pub archive_buffer_bytes: u64,

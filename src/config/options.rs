@@ -551,18 +551,18 @@ pub struct Limits {
     #[arg(long, env = "RECADERO_MAX_SLOW", value_name = "COUNT")]
     #[arg(default_value = "16384", value_parser = count::<usize>(0..=1_000_000))]
     pub max_slow: usize,
-    /// Maximum number of waiting events per endpoint; beyond it the oldest are dropped, but never one whose delivery is
-    /// in progress
+    /// Maximum number of an endpoint's events that wait in Redis; further ones wait in the archive, or, where that is not
+    /// possible, the oldest are dropped
     #[arg(long, env = "RECADERO_BACKLOG_MAX_EVENTS", value_name = "COUNT")]
     #[arg(default_value = "100000", value_parser = count::<u64>(1..=100_000_000))]
     pub backlog_max_events: u64,
-    /// Maximum size of an endpoint's waiting and dropped events together
+    /// Maximum size of an endpoint's waiting and dropped events in Redis together
     ///
     /// Events count as they were published, before compression.
     #[arg(long, env = "RECADERO_BACKLOG_MAX_BYTES", value_name = "SIZE")]
     #[arg(default_value = "64MiB", value_parser = size(1..=1 << 40))]
     pub backlog_max_bytes: u64,
-    /// Let a backlog grow to fifty times its limits on events and bytes while Redis has free memory; off by
+    /// Let a backlog that cannot continue in the archive grow to fifty times its limits on events and bytes while Redis has free memory; off by
     /// default if you have set either limit below its default
     ///
     /// It needs the command INFO, and either maxmemory or RECADERO_REDIS_MAX_MEMORY. The age limit
@@ -585,21 +585,23 @@ pub struct Limits {
     #[arg(long, env = "RECADERO_EVICT_BEHIND", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub evict_behind: bool,
-    /// Maximum time that an event waits
+    /// Maximum time that an event waits; by default as long as the archive keeps the workspace's payloads, and at least 72h
+    ///
+    /// The default for chat channels is 72h. If the archive keeps events for less than this time, backlogs stay in Redis.
     ///
     /// An event whose delivery is in progress expires only once its endpoint is disabled or paused. A held event
     /// therefore expires like any other.
     #[arg(long, env = "RECADERO_BACKLOG_MAX_AGE", value_name = "DURATION")]
-    #[arg(default_value = "72h", value_parser = duration(MS..=YEAR))]
-    pub backlog_max_age: Duration,
+    #[arg(value_parser = duration(MS..=YEAR))]
+    pub backlog_max_age: Option<Duration>,
     /// Maximum number of dropped events per endpoint that are kept for resending
     #[arg(long, env = "RECADERO_DROPPED_MAX_EVENTS", value_name = "COUNT")]
     #[arg(default_value = "10000", value_parser = count::<u64>(0..=100_000_000))]
     pub dropped_max_events: u64,
-    /// How long dropped events are kept for resending
+    /// How long dropped events are kept for resending; the default is that of RECADERO_BACKLOG_MAX_AGE
     #[arg(long, env = "RECADERO_DROPPED_RETENTION", value_name = "DURATION")]
-    #[arg(default_value = "72h", value_parser = duration(MS..=YEAR))]
-    pub dropped_retention: Duration,
+    #[arg(value_parser = duration(MS..=YEAR))]
+    pub dropped_retention: Option<Duration>,
     /// Maximum number of attempts in an endpoint's log
     #[arg(long, env = "RECADERO_LOG_ATTEMPTS", value_name = "COUNT")]
     #[arg(default_value = "500", value_parser = count::<u64>(1..=100_000))]

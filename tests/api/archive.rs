@@ -12,6 +12,7 @@ mod pages;
 mod privacy;
 mod replays;
 mod send_again;
+mod spilled;
 mod states;
 
 use recadero_core::attempts::attempt::{FailureReason, Outcome};

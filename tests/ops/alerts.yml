@@ -50,6 +50,7 @@ healthy:
   recadero_archive_lag_seconds{S,instance="a"}: 95x120
   recadero_archive_waiting_bytes{S,instance="a"}: 600x120
   recadero_archive_waiting_max_bytes{S,instance="a"}: 1000x120
+  recadero_refill_stall_seconds{S,instance="a"}: 4x120
   # A process without an archive.
   recadero_archive_waiting_bytes{S,instance="b"}: 0x120
   recadero_archive_waiting_max_bytes{S,instance="b"}: 0x120
@@ -265,6 +266,10 @@ cases:
     set: {'recadero_archive_waiting_bytes{S,instance="a"}': 100x20 800x60}
     at: 26m
     fires: [RecaderoArchiveBehind]
+  - name: a backlog does not return from the archive
+    set: {'recadero_refill_stall_seconds{S,instance="a"}': 0x20 60+60x60}
+    at: 26m
+    fires: [RecaderoRefillStalled]
   - name: records for the archive are given up
     set: {'recadero_archive_lost_records_total{S,instance="a"}': 0x20 500x60}
     at: 25m
@@ -309,7 +314,7 @@ cases:
     fires: []
   - name: an event has almost reached the age limit
     set:
-      'recadero_backlog_oldest_age_seconds{S,instance="a"}': 207000+60x120
+      'recadero_backlog_oldest_age_seconds{S,instance="a"}': 2073200+60x120
       'recadero_endpoints{S,instance="b",status="disabled"}': 1x120
     at: 1h
     fires: [RecaderoEventsExpireSoon]

@@ -89,8 +89,14 @@ class Values(unittest.TestCase):
         self.assertEqual(changed["RecaderoStoreFull"]["labels"], {"severity": "critical", "team": "webhooks"})
 
     def test_the_threshold_for_expiring_events_follows_from_the_configuration(self):
-        for limit, seconds in (("72h", 259200), ("30m", 1800)):
-            rule = self.rules(config={"backlog-max-age": limit})["RecaderoEventsExpireSoon"]
+        for config, seconds in (
+            ({}, 2592000),
+            ({"archive-retention": "7d"}, 604800),
+            ({"archive-retention": "2d"}, 259200),
+            ({"run-without": "archive"}, 259200),
+            ({"backlog-max-age": "30m"}, 1800),
+        ):
+            rule = self.rules(config=config)["RecaderoEventsExpireSoon"]
             self.assertTrue(rule["expr"].endswith(f"> 0.8 * {seconds}"), rule["expr"])
 
     def test_runbook_links_lead_to_the_published_documents_or_to_a_copy(self):

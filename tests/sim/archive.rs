@@ -27,6 +27,7 @@ use recadero_core::store::{QueryStore as _, Result, Store};
 use tokio::time::Instant;
 
 use crate::process::Process;
+use crate::scenario::Profile;
 use crate::simulation::Simulation;
 use crate::store::Connection;
 use crate::trace::{START_UNIX_MS, TraceEvent};
@@ -43,15 +44,19 @@ const OUTAGE_MS: u64 = 60_000;
 const SMALL_BUFFER_BYTES: u64 = 4 << 10;
 
 /// The rules of a seed's archive. A quarter of the seeds have room for few records, and another quarter keep all events.
-pub fn policy(seed: u64) -> ArchivePolicy {
-    let mut policy = ArchivePolicy { interval: Duration::from_secs(1 + seed % 7), ..ArchivePolicy::default() };
+pub fn policy(profile: Profile, seed: u64) -> Option<ArchivePolicy> {
+    let mut policy = ArchivePolicy {
+        interval: Duration::from_secs(1 + seed % 7),
+        holds_backlogs: profile == Profile::Spill,
+        ..ArchivePolicy::default()
+    };
     if seed % 4 == 3 {
         policy.buffer_bytes = SMALL_BUFFER_BYTES;
     }
     if seed % 4 == 2 {
         policy.events = ArchivedEvents::All;
     }
-    policy
+    matches!(profile, Profile::Archive | Profile::Spill).then_some(policy)
 }
 
 impl Simulation {
@@ -324,7 +329,20 @@ impl SpillStore for Connection {
         endpoint: &EndpointId,
         refill: &Refill,
     ) -> Result<Option<Refilled>> {
-        self.process.call(self.memory().refill(workspace, endpoint, refill)).await
+        let (memory, trace) = (self.memory().clone(), self.trace().clone());
+        let (workspace, endpoint, refill) = (workspace.clone(), endpoint.clone(), refill.clone());
+        let effect = async move {
+            let Some(refilled) = memory.refill(&workspace, &endpoint, &refill).await? else { return Ok(None) };
+            for (_, event) in &refill.events {
+                trace.record(TraceEvent::EventRefilled { endpoint: endpoint.to_string(), event: event.id.to_string() });
+            }
+            if refilled.absent > 0 && refill.absence.reason().is_some() {
+                let (endpoint, events) = (endpoint.to_string(), refilled.absent);
+                trace.record(TraceEvent::SpillCounted { endpoint, events, is_lost: true });
+            }
+            Ok(Some(refilled))
+        };
+        self.process.call_with_faults("refill", effect).await
     }
 
     async fn shrink(&self, workspace: &WorkspaceId, endpoint: &EndpointId, shrink: &Shrink) -> Result<u64> {

@@ -874,6 +874,45 @@ const PATCHES: &[Patch] = &[
         wrong: "None",
     },
     Patch {
+        bug: Bug::OvertakesSpill,
+        file: "crates/memory/src/store/state/spill.rs",
+        correct: "let Some(spilled) = «&mut self.spilled» else { return false }",
+        wrong: "return false",
+    },
+    Patch {
+        bug: Bug::RefillsTwice,
+        file: "crates/memory/src/store/state/spill.rs",
+        correct: "spilled.cursor == refill.after",
+        wrong: "spilled.cursor = refill.after; true",
+    },
+    Patch {
+        bug: Bug::ShrinkKeepsCursor,
+        file: "crates/memory/src/store/state/spill.rs",
+        correct: "cursor: «spilled.cursor - 1»,",
+        wrong: "spilled.cursor",
+    },
+    Patch {
+        bug: Bug::SpillLostInSilence,
+        file: "crates/archive/src/refills/absences.rs",
+        correct: "without_payload == 0 && view.erased_ms >= period.start && view.gaps(&period).await?.is_empty()",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::FailureProvesLoss,
+        file: "crates/archive/src/refills/read.rs",
+        correct: "from_files?",
+        wrong: "match (from_files, self.view_of_tail(workspace).await?) {
+                (Err(_), Some(view)) => return absences::refill(&view, wanted, 0).await,
+                (result, _) => result?,
+            }",
+    },
+    Patch {
+        bug: Bug::RefillsErased,
+        file: "crates/archive/src/view.rs",
+        correct: "Privacy::default().with(waiting)",
+        wrong: "Privacy::default()",
+    },
+    Patch {
         bug: Bug::FollowerSkipsFiles,
         file: "crates/archive/src/event_log.rs",
         correct: "position >= status.filed_position()",

@@ -31,6 +31,7 @@ mod outage;
 mod quota;
 mod reports;
 mod restoration;
+pub mod spill;
 mod state;
 
 use crate::trace::{Entry, TraceEvent};
@@ -156,6 +157,9 @@ pub enum Invariant {
     EgressOutages,
     /// Receivers that really die, one or many, are disabled while the witnesses work.
     DeadReceivers,
+    /// A spilled event arrives once and in its contact's order, or is erased, or is counted as discarded or lost. It is lost only
+    /// if the archive has a gap, and never returns once it is erased.
+    Spill,
 }
 
 impl Invariant {

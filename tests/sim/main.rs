@@ -71,6 +71,10 @@ use trace::Entry;
 /// Runs a scenario. Returns its trace and the violations in it.
 fn run(scenario: &Scenario) -> (Vec<Entry>, Vec<Violation>) {
     let trace = simulation::run(scenario);
+    if scenario.profile == Profile::Spill {
+        let violations = check::spill::check(&trace);
+        return (trace, violations);
+    }
     let quota = QuotaSettings {
         limit: scenario.quota_limit,
         window_ms: scenario.quota_window_s * 1000,
@@ -163,6 +167,13 @@ mod seeds_with_chat_channels_violate_no_invariant {
     use super::{Profile, check_seeds};
 
     shards!(Profile::Chat.seeds().take(80); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
+mod seeds_with_spilled_backlogs_violate_no_invariant {
+    use super::{Profile, check_seeds};
+
+    shards!((0..128).map(|n| Profile::Spill.seeds().start + n / 8 + n % 8 * 16); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5,
+        shard_7 6, shard_8 7);
 }
 
 mod seeds_with_timeouts_violate_no_invariant {

@@ -8,6 +8,7 @@ mod egress;
 mod moves;
 mod neighbours;
 mod profile;
+mod spill;
 mod timeouts;
 
 use std::time::Duration;
@@ -311,6 +312,9 @@ impl Scenario {
     fn generate(profile: Profile, seed: u64, has_stories: bool) -> Self {
         if profile == Profile::Egress {
             return egress::generate(seed);
+        }
+        if profile == Profile::Spill {
+            return spill::generate(seed);
         }
         if matches!(profile, Profile::Neighbours | Profile::Borrowing) {
             return neighbours::generate(profile, seed);

@@ -82,7 +82,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
         on_exhausted: if scenario.holds { OnExhausted::Hold } else { OnExhausted::Drop },
         memory_max: scenario.memory_max,
         backlog_borrow: scenario.profile == Profile::Borrowing,
-        archive: (scenario.profile == Profile::Archive).then(|| crate::archive::policy(scenario.seed)),
+        archive: crate::archive::policy(scenario.profile, scenario.seed),
         ..Policy::default()
     };
     if policy.keeps_unrouted_events() {

@@ -560,6 +560,10 @@ pub struct Connection {
 }
 
 impl Connection {
+    pub fn trace(&self) -> &Trace {
+        &self.store.trace
+    }
+
     pub fn memory(&self) -> &MemoryStore {
         &self.store.memory
     }

@@ -319,6 +319,22 @@ pub enum TraceEvent {
         resend: bool,
         url: String,
     },
+    /// A spilled event has returned to a lane.
+    EventRefilled {
+        endpoint: String,
+        event: String,
+    },
+    /// Spilled events were counted as lost or as discarded.
+    SpillCounted {
+        endpoint: String,
+        events: u64,
+        is_lost: bool,
+    },
+    /// A contact was erased in the archive.
+    ContactErased {
+        workspace: String,
+        contact: u64,
+    },
     /// That lane is from before the last change of the endpoint's lanes. Only recorded in the profile `Moves`.
     OlderLaneClaimed {
         endpoint: String,

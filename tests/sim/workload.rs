@@ -2,6 +2,8 @@
 //!
 //! Each operation writes its trace event once it has taken effect.
 
+use recadero_core::store::ErasureStore as _;
+use recadero_core::store::journal::Erased;
 use recadero_core::store::short_forms::ShortForms;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -306,6 +308,10 @@ impl Simulation {
         if !self.is_disabled(&endpoint).await {
             return;
         }
+        let events = self.endpoint_state(&endpoint).await.map_or(0, |state| state.archived_events());
+        if discard && events > 0 {
+            self.trace.record(TraceEvent::SpillCounted { endpoint: endpoint.id.to_string(), events, is_lost: false });
+        }
         let dropped_before = self.dropped(&endpoint).await;
         self.apply(Op::Enable(endpoint.workspace_id(), endpoint.id.clone(), discard)).await;
         for DroppedEvent { seq, event, .. } in self.dropped(&endpoint).await {
@@ -503,6 +509,11 @@ impl Simulation {
         let waiting = history.filter(|event| event.state == EventState::Waiting).map(|event| event.id);
         let dropped = self.dropped(&endpoint).await.into_iter().map(|dropped| dropped.event.id);
         let stored: BTreeSet<EventId> = waiting.chain(dropped).collect();
+        if self.policy.archive.is_some_and(|archive| archive.holds_backlogs) {
+            let erased = Erased::Events { key: 1, contact: ContactHash::of(&contact.to_string()).keyed(1) };
+            self.store.memory.mark_erased(&workspace, &erased).await.unwrap();
+            self.trace.record(TraceEvent::ContactErased { workspace: workspace.to_string(), contact });
+        }
         self.apply(Op::EraseContact(workspace, id, ContactHash::of(&contact.to_string()))).await;
         for (_, published) in &self.workload.lock().unwrap().published {
             let TraceEvent::EventPublished { event, contact: Some(of), .. } = published else { continue };

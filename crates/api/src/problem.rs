@@ -141,6 +141,13 @@ impl Problem {
             .with_reason(ProblemReason::EventNotFound)
     }
 
+    /// The endpoint's backlog continues in the archive, which cannot take a resent copy.
+    pub fn resend_must_wait() -> Self {
+        let detail = "a part of this endpoint's backlog waits in the archive; resend when it has caught up, or start a replay, \
+                      which waits for that";
+        Self::new(Code::Conflict, detail).with_reason(ProblemReason::ResendMustWait)
+    }
+
     /// The workspace has no endpoint with this id.
     pub fn no_endpoint() -> Self {
         Self::new(Code::NotFound, "there is no such endpoint in this workspace")

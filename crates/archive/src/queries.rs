@@ -36,6 +36,8 @@ use recadero_core::store::event_log::{EventPage, EventQuery, LoggedEvent};
 use recadero_core::store::event_state::per_number;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::Gap;
+use recadero_core::store::journal::spill::Spill;
+use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::ReplayFilter;
 use recadero_core::store::{self, StoreError};
 
@@ -116,6 +118,17 @@ impl archive::Archive for Archive {
         limit: usize,
     ) -> store::Result<ArchivedSequence> {
         self.answer(workspace, |view| history(view, endpoint, after, limit)).await
+    }
+
+    async fn spilled(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+        after: u64,
+        limit: usize,
+    ) -> store::Result<ArchivedSequence> {
+        let Some(spill) = endpoint.spill else { return Ok(ArchivedSequence::default()) };
+        self.answer(workspace, |view| spilled(view, &endpoint.id, spill, after, limit)).await
     }
 
     async fn count_replay(
@@ -238,6 +251,38 @@ async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize
         // Only the store knows whether a restored event still waits.
         let decided = per_number(earlier.into_iter().chain([record]).collect());
         events.extend(decided.into_iter().filter(|event| event.state != EventState::Waiting));
+    }
+    let lacks = if view.skipped_periods.has_any() { vec![Lack::Unreadable] } else { Vec::new() };
+    Ok(ArchivedSequence { events, lacks })
+}
+
+async fn spilled(
+    view: View<'_>,
+    endpoint: &EndpointId,
+    spill: Spill,
+    after: u64,
+    limit: usize,
+) -> Result<ArchivedSequence> {
+    let keys = Key::queued(view.workspace, endpoint).above(after.max(spill.cursor));
+    let mut queued = view.scan(keys, spill.since_ms..u64::MAX).await?;
+    let mut events: Vec<PastEvent> = Vec::new();
+    while let Some(entry) = queued.next().await? {
+        let (seq, at_ms) = (entry.number(), entry.at_ms);
+        // If a number was given out twice, the later record counts.
+        events.pop_if(|earlier| earlier.seq == seq);
+        if events.len() == limit {
+            break;
+        }
+        if let Some(entry) = view.privacy.apply(entry)? {
+            let event = entry.event()?;
+            events.push(PastEvent {
+                seq,
+                id: event.id,
+                event_type: event.event_type,
+                state: EventState::Waiting,
+                at_ms,
+            });
+        }
     }
     let lacks = if view.skipped_periods.has_any() { vec![Lack::Unreadable] } else { Vec::new() };
     Ok(ArchivedSequence { events, lacks })

@@ -93,8 +93,13 @@ pub fn critical_bytes((used, max): (u64, u64)) -> u64 {
 }
 
 /// Whether a node is so close to memory pressure that nothing should wait in it which can leave.
-pub fn is_near_pressure((used, max): (u64, u64)) -> bool {
-    excess(used, max, RELAXED_PERCENT) > 0
+pub fn is_near_pressure(usage: (u64, u64)) -> bool {
+    bytes_near_pressure(usage) > 0
+}
+
+/// How many bytes it must free to end that.
+pub fn bytes_near_pressure((used, max): (u64, u64)) -> u64 {
+    excess(used, max, RELAXED_PERCENT)
 }
 
 /// How many bytes of history a node must free, from the bytes used and the limit.

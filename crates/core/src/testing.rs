@@ -233,6 +233,18 @@ pub enum Bug {
     ArchivedTwice,
     /// Records are given up without a gap.
     CutsInSilence,
+    /// A new event goes to the lanes of an endpoint that spills.
+    OvertakesSpill,
+    /// A refill is accepted although the cursor has moved.
+    RefillsTwice,
+    /// A shrink removes an event, and leaves the cursor.
+    ShrinkKeepsCursor,
+    /// Spilled events that a gap has taken count as erased.
+    SpillLostInSilence,
+    /// A storage that fails proves that spilled events are lost.
+    FailureProvesLoss,
+    /// The feed ignores the erasures that wait in the store.
+    RefillsErased,
     /// The archive gets the events of a deleted workspace.
     ArchivesAfterDeletion,
     /// The head of a disabled endpoint never expires once it was tried.

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use async_trait::async_trait;
 use recadero_core::store;
-use recadero_core::store::archive::ArchivedSequence;
 use recadero_core::store::event_state::per_number;
 use recadero_core::store::history::{History, PastEvent};
 use recadero_core::store::records::Endpoint;
@@ -63,8 +62,10 @@ impl<'q> Source<Sequence<'q>> for Stored<'_> {
 impl<'q> Source<Sequence<'q>> for Archived<'_> {
     async fn read(&self, question: &Sequence<'q>, known: &Answer<PastEvent>) -> store::Result<Answer<PastEvent>> {
         let Sequence { endpoint, after, limit } = *question;
-        let ArchivedSequence { events, lacks } =
-            self.1.history(self.0.workspace, &endpoint.id, after, limit + 1).await?;
+        let spilled = self.1.spilled(self.0.workspace, endpoint, after, limit + 1).await?;
+        let ended = self.1.history(self.0.workspace, &endpoint.id, after, limit + 1).await?;
+        let events = per_number([spilled.events, ended.events].concat());
+        let lacks = [spilled.lacks, ended.lacks].concat();
         let last_seq = events.last().map_or(0, |last| last.seq);
         let History { events, next } = History::part(events, after, limit, last_seq);
         let next = next.into_iter().chain(known.next).min();

@@ -50,7 +50,7 @@ pub struct Outcome<'a> {
     /// owner is warned of, or why events were dropped.
     reason: &'a str,
     /// What has caused a warning. For the reason `dropped`, it is `drops`, `full`, `lost`, `evicted` or `swallowed`. For `behind`,
-    /// it is `delayed`, `filling` or `behind`. Other reasons are their own cause.
+    /// it is `delayed`, `filling`, `waiting` or `behind`. For `expiring`, it is `aging` if the events still wait. Other reasons are their own cause.
     #[schema(nullable = false)]
     #[serde(skip_serializing_if = "Option::is_none")]
     cause: Option<&'a str>,

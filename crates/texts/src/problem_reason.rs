@@ -87,6 +87,10 @@ pub enum ProblemReason {
     },
     /// The event is waiting for an attempt, so it cannot be resent.
     EventWaiting,
+    /// The endpoint's backlog continues in the archive, so no single event can be resent.
+    ResendMustWait,
+    /// A stricter retention would delete events that wait in the archive.
+    RetentionLosesBacklog,
     /// The event does not wait for a retry, so it can be neither tried now nor skipped.
     EventNotRetrying,
     /// The same, because its endpoint is disabled.

@@ -302,9 +302,19 @@ groups:
         annotations:
           summary: Records wait for the archive.
           description: >-
-            The archive's storage is slow or unavailable. Deliveries continue, but the archive gets a gap when too many
-            records wait in Redis.
+            The archive's storage is slow or unavailable. When too many records wait in Redis, the intake waits or
+            the archive gets a gap.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchivebehind
+      - alert: RecaderoRefillStalled
+        expr: max by (namespace, job) (recadero_refill_stall_seconds{job="recadero"}) > 120
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Events that wait in the archive do not return.
+          description: >-
+            An endpoint has got none of its archived backlog for {{ $value | humanizeDuration }}. Its events are late,
+            but not lost.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderorefillstalled
       - alert: RecaderoArchiveGap
         expr: sum by (namespace, job) (increase(recadero_archive_lost_records_total{job="recadero"}[15m])) > 0
         labels: {severity: warning}
@@ -416,8 +426,8 @@ groups:
             or has stopped.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderooldesteventtooold
       - alert: RecaderoEventsExpireSoon
-        # 259200 s are 72 h, the default of RECADERO_BACKLOG_MAX_AGE.
-        expr: max by (namespace, job) (recadero_backlog_oldest_age_seconds{job="recadero"}) > 0.8 * 259200
+        # 2592000 s are 30 days, the default of RECADERO_BACKLOG_MAX_AGE with an archive.
+        expr: max by (namespace, job) (recadero_backlog_oldest_age_seconds{job="recadero"}) > 0.8 * 2592000
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -3,8 +3,13 @@
 {{- $runbookBase := .Values.prometheusRule.runbookBase | default $runbook }}
 {{- if .Values.prometheusRule.enabled }}
 {{- $selector := printf `namespace="%s",job="%s"` .Release.Namespace (include "recadero.job" .) }}
-{{- $ageLimit := index .Values.config "backlog-max-age" | include "recadero.seconds" }}
-{{- $text := .Files.Get "files/alerts.yml" | replace `job="recadero"` $selector | replace "* 259200" (print "* " $ageLimit) }}
+{{- $ageLimit := 259200 }}
+{{- if index .Values.config "backlog-max-age" }}
+{{- $ageLimit = index .Values.config "backlog-max-age" | include "recadero.seconds" }}
+{{- else if not (has "archive" (include "recadero.runWithout" . | splitList ",")) }}
+{{- $ageLimit = index .Values.config "archive-retention" | include "recadero.seconds" | max $ageLimit }}
+{{- end }}
+{{- $text := .Files.Get "files/alerts.yml" | replace `job="recadero"` $selector | replace "* 2592000" (print "* " $ageLimit) }}
 {{- $rules := $text | replace $runbook $runbookBase | fromYaml }}
 {{- $without := .Values.prometheusRule.without | default list }}
 {{- $overrides := .Values.prometheusRule.overrides | default dict }}

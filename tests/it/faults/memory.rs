@@ -4,6 +4,7 @@ pub mod behind;
 mod borrowing;
 pub mod bounds;
 mod long_outage;
+mod spill;
 
 use std::ops::Range;
 use std::time::Duration;

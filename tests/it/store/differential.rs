@@ -70,9 +70,8 @@ fn policy(profile: Profile, seed: u64) -> Policy {
         (Profile::Moves, _) => (30, 4_000),
         _ => (12, 1_800),
     };
-    let mut archive = ArchivePolicy::default();
+    let mut archive = ArchivePolicy { holds_backlogs: profile == Profile::Spill, ..ArchivePolicy::default() };
     if profile == Profile::Spill {
-        archive.holds_backlogs = true;
         archive.retention = 90 * MINUTE;
         archive.extends_backlog_age = seed % 3 != 2;
     }

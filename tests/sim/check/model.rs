@@ -389,6 +389,9 @@ impl Model {
             | TraceEvent::WorkspaceSet { .. }
             | TraceEvent::WorkspaceDeleted { .. }
             | TraceEvent::OlderLaneClaimed { .. }
+            | TraceEvent::EventRefilled { .. }
+            | TraceEvent::SpillCounted { .. }
+            | TraceEvent::ContactErased { .. }
             | TraceEvent::ReplayStarted { .. }
             | TraceEvent::RequestAccepted { .. }
             | TraceEvent::RequestFailed { .. } => {}

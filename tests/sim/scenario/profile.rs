@@ -27,10 +27,12 @@ pub enum Profile {
     Borrowing,
     /// The number of lanes changes while a slow receiver has a backlog. Half of the seeds have batches too.
     Moves,
+    /// Backlogs continue in an archive. Only this is checked for [`Spill`](crate::check::Invariant::Spill), and for nothing else.
+    Spill,
 }
 
 impl Profile {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Plain,
         Self::Batches,
         Self::Timeouts,
@@ -40,6 +42,7 @@ impl Profile {
         Self::Neighbours,
         Self::Borrowing,
         Self::Moves,
+        Self::Spill,
     ];
 
     /// Seeds that have this profile if they are recorded without one.
@@ -53,6 +56,7 @@ impl Profile {
             Self::Egress => 700_000_000..700_016_000,
             Self::Borrowing => 800_000_000..800_016_000,
             Self::Moves => 850_000_000..850_016_000,
+            Self::Spill => 900_000_000..900_016_000,
             Self::Neighbours => 1_000_000_000..2_000_000_000,
         }
     }

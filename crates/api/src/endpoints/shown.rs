@@ -189,6 +189,8 @@ struct DisabledView {
 struct BacklogView {
     /// The number of events, including those whose delivery is in progress.
     events: u64,
+    /// How many of them wait in the archive. They return to the queue by themselves, in order.
+    archived: u64,
     /// When the oldest event was received.
     #[schema(format = DateTime)]
     oldest_at: Option<String>,
@@ -255,7 +257,11 @@ impl EndpointView {
                 .map(|disabled| DisabledView { reason: disabled.reason, at: rfc3339(disabled.at_ms) }),
             report,
             health,
-            backlog: BacklogView { events: endpoint.backlog_events, oldest_at: endpoint.oldest_ms.map(rfc3339) },
+            backlog: BacklogView {
+                events: endpoint.backlog_events,
+                archived: endpoint.spill.map_or(0, |spill| spill.events),
+                oldest_at: endpoint.oldest_ms.map(rfc3339),
+            },
             dropped: DroppedView {
                 events: endpoint.dropped.events,
                 oldest_at: endpoint.dropped.oldest_ms.map(rfc3339),

@@ -9,6 +9,7 @@ use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::hand_over::hand_over;
+use recadero_core::store::history::EventState;
 use recadero_core::store::records::{Endpoint, StatusChange};
 use recadero_core::store::restore::{Restored, count_restorable, restore};
 use recadero_core::store::scans::{Discard, Enabling, Lookup};
@@ -122,7 +123,14 @@ impl Service {
         }
         // This comes first because it also limits the searches, which read the backlog.
         self.limit_change_rate(workspace)?;
-        let last_seq = match self.store.waiting_seq(workspace, endpoint, after, begin_scan()).await? {
+        let mut lookup = self.store.waiting_seq(workspace, endpoint, after, begin_scan()).await?;
+        if let (Lookup::Absent, Some(archive), Some(_)) = (&lookup, &self.archive, before.spill) {
+            let archived = archive.event(workspace, endpoint, after).await?;
+            if let (Some(EventState::Waiting), Some(seq)) = (archived.state, archived.seq) {
+                lookup = Lookup::Found(seq);
+            }
+        }
+        let last_seq = match lookup {
             Lookup::Found(seq) => seq,
             Lookup::Unfinished(progress) => {
                 let detail =
@@ -160,10 +168,14 @@ impl Service {
 
     /// Returns how many dropped events [`Backlog::All`] would restore.
     pub async fn restorable_events(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<u64, Problem> {
+        let restorable = count_restorable(&*self.store, workspace, endpoint).await?.events;
+        let found = self.endpoint(workspace, endpoint).await?;
+        if found.spills() {
+            return Ok(restorable);
+        }
         let factor = if self.store.may_borrow(workspace, endpoint).await? { BORROW_FACTOR } else { 1 };
         let events_max = self.policy.limits.backlog_events.saturating_mul(factor);
-        let room = events_max.saturating_sub(self.endpoint(workspace, endpoint).await?.backlog_events);
-        Ok(count_restorable(&*self.store, workspace, endpoint).await?.events.min(room))
+        Ok(restorable.min(events_max.saturating_sub(found.backlog_events)))
     }
 
     /// Disables an endpoint by hand.

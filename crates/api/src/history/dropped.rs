@@ -146,7 +146,11 @@ fn read_filter<'a>(params: &'a Params, types: &'a EventTypes) -> Result<DroppedF
     operation_id = "resend_dropped",
     tag = "Dropped events",
     params(EventPath),
-    responses((status = 200, body = Resent)),
+    responses(
+        (status = 200, body = Resent),
+        (status = 409, description = "`conflict`: a part of the endpoint's backlog waits in the archive",
+            body = crate::problem::Body, content_type = "application/problem+json"),
+    ),
 )]
 pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Result<Json<Resent>, Problem> {
     let detail = "the event is not in the list of dropped events; it may have been resent already";
@@ -165,7 +169,11 @@ pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Resul
     tag = "Dropped events",
     params(EndpointPath),
     request_body = Recover,
-    responses((status = 200, body = Resent)),
+    responses(
+        (status = 200, body = Resent),
+        (status = 409, description = "`conflict`: a part of the endpoint's backlog waits in the archive",
+            body = crate::problem::Body, content_type = "application/problem+json"),
+    ),
 )]
 pub async fn recover(
     State(service): State<Arc<Service>>,
@@ -230,8 +238,11 @@ impl Service {
         if events.is_empty() {
             return Ok(0);
         }
-        let done = self.store.resend(workspace, endpoint, ResendFrom::Dropped, events).await?.done;
-        let count = done.into_iter().filter(|done| *done).count() as u64;
+        let result = self.store.resend(workspace, endpoint, ResendFrom::Dropped, events).await?;
+        if result.is_spilled {
+            return Err(Problem::resend_must_wait());
+        }
+        let count = result.done.into_iter().filter(|done| *done).count() as u64;
         if count > 0 {
             let event_id = events.first().filter(|_| events.len() == 1);
             self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id });

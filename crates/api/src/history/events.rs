@@ -123,7 +123,7 @@ pub async fn get(
     responses(
         (status = 200, body = Resent),
         (status = 409, description = "`payload_gone`: the payload is no longer kept; `conflict`: the event is already \
-            waiting for delivery",
+            waiting for delivery, or a part of the endpoint's backlog waits in the archive",
             body = problem::Body, content_type = "application/problem+json"),
     ),
 )]
@@ -276,7 +276,11 @@ impl Service {
         sources: &[ResendFrom],
     ) -> Result<bool, Problem> {
         for &from in sources {
-            if self.store.resend(workspace, endpoint, from, std::slice::from_ref(event)).await?.done == [true] {
+            let result = self.store.resend(workspace, endpoint, from, std::slice::from_ref(event)).await?;
+            if result.is_spilled {
+                return Err(Problem::resend_must_wait());
+            }
+            if result.done == [true] {
                 return Ok(true);
             }
         }
@@ -296,7 +300,9 @@ impl Service {
             if journal.resend_archived(workspace, endpoint, &request).await?.is_some() {
                 return Ok(true);
             }
-            self.endpoint(workspace, endpoint).await?;
+            if self.endpoint(workspace, endpoint).await?.spill.is_some() {
+                return Err(Problem::resend_must_wait());
+            }
         }
         Err(Problem::new(Code::Conflict, "data of this workspace is being erased; try again"))
     }

@@ -36,13 +36,19 @@ impl Service {
             return Ok(Vec::new());
         }
         match seek {
-            Seek::First => self.events_after(at, 0, limit).await,
-            Seek::After(seq) => self.events_after(at, *seq, limit).await,
-            Seek::Before(seq) => self.events_before(at, *seq, limit).await,
+            Seek::First => self.events_after(at, endpoint, 0, limit).await,
+            Seek::After(seq) => self.events_after(at, endpoint, *seq, limit).await,
+            Seek::Before(seq) => self.events_before(at, endpoint, *seq, limit).await,
         }
     }
 
-    async fn events_after(&self, at: &EndpointPath, seq: u64, limit: usize) -> Result<Vec<PastEvent>, Problem> {
+    async fn events_after(
+        &self,
+        at: &EndpointPath,
+        endpoint: &Endpoint,
+        seq: u64,
+        limit: usize,
+    ) -> Result<Vec<PastEvent>, Problem> {
         let (mut events, mut after) = (Vec::new(), Some(seq));
         for _ in 0..PARTS_MAX {
             let Some(seq) = after.filter(|_| events.len() < limit) else { break };
@@ -50,12 +56,28 @@ impl Service {
             events.extend(part.events.into_iter().filter(|event| event.state == EventState::Waiting));
             after = part.next;
         }
+        if after.is_none() && events.len() < limit {
+            let last_seq = events.last().map_or(seq, |last| last.seq);
+            events.extend(self.spilled_events(at, endpoint, last_seq, limit - events.len()).await?);
+        }
         events.truncate(limit);
         Ok(events)
     }
 
-    async fn events_before(&self, at: &EndpointPath, seq: u64, limit: usize) -> Result<Vec<PastEvent>, Problem> {
+    async fn events_before(
+        &self,
+        at: &EndpointPath,
+        endpoint: &Endpoint,
+        seq: u64,
+        limit: usize,
+    ) -> Result<Vec<PastEvent>, Problem> {
         let (mut events, mut end) = (Vec::new(), seq);
+        if let Some(spill) = endpoint.spill.filter(|spill| spill.cursor + 1 < seq) {
+            events = self.spilled_events(at, endpoint, seq.saturating_sub(1 + limit as u64), limit).await?;
+            events.retain(|event| event.seq < seq);
+            // If erased events have left the page short, earlier spilled ones still come before the lanes.
+            end = if seq - spill.cursor > 1 + limit as u64 { 0 } else { spill.cursor + 1 };
+        }
         for _ in 0..PARTS_MAX {
             if end <= 1 || events.len() >= limit {
                 break;
@@ -67,5 +89,16 @@ impl Service {
             end = after + 1;
         }
         Ok(events.split_off(events.len().saturating_sub(limit)))
+    }
+
+    async fn spilled_events(
+        &self,
+        at: &EndpointPath,
+        endpoint: &Endpoint,
+        after: u64,
+        limit: usize,
+    ) -> Result<Vec<PastEvent>, Problem> {
+        let Some(archive) = &self.archive else { return Ok(Vec::new()) };
+        Ok(archive.spilled(&at.workspace, endpoint, after, limit).await?.events)
     }
 }

@@ -418,6 +418,9 @@ impl Service {
         record: &Workspace,
     ) -> Result<(), Problem> {
         audit::describe_workspace_change(before, record);
+        if record.retention.archived_for(&self.policy) < before.retention.archived_for(&self.policy) {
+            self.refuse_if_backlog_is_archived(workspace).await?;
+        }
         if before.retention != record.retention {
             // What the workspace does not keep must not return from files that were not cleaned yet, even if the setting is
             // changed back or lost with the store.
@@ -425,6 +428,20 @@ impl Service {
                 if retention != Retention::default() {
                     self.mark_erased(workspace, Erased::Retention(retention)).await?;
                 }
+            }
+        }
+        Ok(())
+    }
+
+    async fn refuse_if_backlog_is_archived(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
+        for endpoint in self.endpoint_ids(workspace).await? {
+            let state = self.store.spill_state(workspace, &endpoint).await?;
+            if let Some(events @ 1..) = state.map(|state| state.spill.events) {
+                let detail = format!(
+                    "keeping less would delete {events} events that wait in the archive for {endpoint}; let it catch up, enable it \
+                     with the backlog discard, or delete it"
+                );
+                return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::RetentionLosesBacklog));
             }
         }
         Ok(())

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use recadero_core::ids::Partition;
 use recadero_core::memory_pressure::report::NodeMemory;
-use recadero_core::memory_pressure::{bytes_to_free, is_near_pressure};
+use recadero_core::memory_pressure::{bytes_near_pressure, bytes_to_free, is_near_pressure};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::process::roles::Role;
 use recadero_core::store::journal::{JournalStatus, JournalStore, POSITIONS_PER_MS, evict_records};
@@ -70,9 +70,25 @@ impl Archive {
     /// A cut names the size that is left, so these do not add up.
     async fn cut_excess(&self, store: &dyn JournalStore, journals: &[JournalStatus]) {
         let telemetry = &self.parts.telemetry;
-        evict_records(store, journals, bytes(journals).saturating_sub(self.parts.policy.buffer_bytes), telemetry).await;
+        let excess = bytes(journals).saturating_sub(self.parts.policy.buffer_bytes);
+        if excess > 0 {
+            evict_records(store, journals, excess.min(self.lack_of_room(journals).await), telemetry).await;
+        }
         for node in self.tight_nodes(journals).await {
             evict_records(store, &of_node(journals, &node), bytes_to_free(node.usage), telemetry).await;
+        }
+    }
+
+    /// How much of the journals' excess has to go. They have the only copy of spilled events, which may use the free memory.
+    async fn lack_of_room(&self, journals: &[JournalStatus]) -> u64 {
+        let partitions: Vec<_> = journals.iter().map(|journal| journal.partition).collect();
+        if self.parts.store.spilled(&partitions).await.is_ok_and(|spilled| spilled.is_empty()) {
+            return u64::MAX;
+        }
+        match self.parts.store.memory_usage().await.map(|usage| usage.fullest) {
+            Ok((_, 0)) => u64::MAX,
+            Ok(usage) => bytes_near_pressure(usage),
+            Err(_) => 0,
         }
     }
 

@@ -75,6 +75,8 @@ struct DroppedEvents {
     progress: ReplayProgress,
     /// Whether events can be resent.
     may_resend: bool,
+    /// Whether resends have to wait until the webhook has caught up.
+    resends_wait: bool,
     /// `None` for a user who may only read.
     step: Option<NextStep>,
     /// What is wrong, if the webhook has to be repaired first.
@@ -145,7 +147,7 @@ async fn list(
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
-    let retention = duration(service.policy.limits.dropped_retention);
+    let retention = duration(endpoint.rules.dropped_retention);
     let names = contacts::of_events(
         &service,
         &page,
@@ -176,7 +178,8 @@ async fn list(
         send_again: send_again.map(|button| button.following(&report)),
         discarded,
         progress,
-        may_resend,
+        may_resend: may_resend && endpoint.spill.is_none(),
+        resends_wait: may_resend && endpoint.spill.is_some(),
         step: if page.may_write() { step } else { None },
         problem,
         probably_has: report.receiver.accepted_status.map(texts.repair.probably_has),

@@ -72,6 +72,8 @@ struct EventPage {
     is_incomplete: bool,
     gaps: Vec<(Timestamp, Timestamp)>,
     can_resend: bool,
+    /// Whether a resend would be refused until the webhook has caught up.
+    is_spilled: bool,
     /// Whether it was dropped, and the webhook has to be enabled first.
     can_enable: bool,
     can_retry: bool,
@@ -189,6 +191,7 @@ async fn event(
             && stored.is_some()
             && wait.is_none()
             && !matches!(state, Some(EventState::Waiting | EventState::Skipped(_))),
+        is_spilled: endpoint.spill.is_some(),
         can_enable: may_enable(&page, &endpoint) && stored.is_some() && matches!(state, Some(EventState::Dropped(_))),
         can_retry: may_act && (is_due_later || is_first && endpoint.is_in_pause(service.now_ms())),
         can_skip: may_act && (awaits_retry || wait == Some(Wait::Held) && holds_events(&endpoint)),

@@ -11,6 +11,7 @@ use recadero_api::{Caller, Problem, Service, UrlAccess, WorkspaceState};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::parsing::text::{escape_invisible, is_invisible};
 use recadero_core::settings::policy::MailServer;
+use recadero_core::store::records::Retention;
 use recadero_texts::Locale;
 
 use super::assets;
@@ -35,6 +36,7 @@ pub struct WorkspaceName {
     /// The display name, or the id if there is none.
     pub name: String,
     pub plan: String,
+    pub retention: Retention,
     /// Whether the plan includes webhooks.
     pub has_webhooks: bool,
 }
@@ -72,6 +74,7 @@ impl Page {
         self.workspace = Some(WorkspaceName {
             name: if record.name.is_empty() { id.to_string() } else { record.name },
             plan: record.plan,
+            retention: record.retention,
             has_webhooks: is_entitled,
             id: id.clone(),
         });

@@ -4,6 +4,7 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::Service;
 use recadero_core::settings::policy::{OnExhausted, Policy};
+use recadero_core::store::journal::spill::BacklogRules;
 
 use crate::access::form::FormData;
 use crate::texts::{Text, Texts};
@@ -19,14 +20,17 @@ pub struct Rule {
 }
 
 impl Rule {
-    pub fn new(texts: &Texts, policy: &Policy, rule: OnExhausted) -> Self {
+    pub fn new(texts: &Texts, policy: &Policy, backlog: BacklogRules, rule: OnExhausted) -> Self {
         let (texts, limits) = (&texts.after_last_attempt, &policy.limits);
         match rule {
             OnExhausted::Drop => {
-                Self { label: texts.drop, hint: (texts.drop_hint)(&duration(limits.dropped_retention)) }
+                Self { label: texts.drop, hint: (texts.drop_hint)(&duration(backlog.dropped_retention)) }
+            }
+            OnExhausted::Hold if backlog.may_spill => {
+                Self { label: texts.hold, hint: (texts.hold_for_hint)(&duration(backlog.age)) }
             }
             OnExhausted::Hold => {
-                let (size, age) = (limits.backlog_bytes >> 20, duration(limits.backlog_age));
+                let (size, age) = (limits.backlog_bytes >> 20, duration(backlog.age));
                 let mut hint = (texts.hold_hint)(limits.backlog_events, size, &age);
                 if policy.backlog_borrow {
                     hint = format!("{hint} {}", texts.may_borrow);
@@ -52,11 +56,15 @@ impl HtmlSafe for AfterLastAttempt {}
 impl AfterLastAttempt {
     /// `own` is the rule of the endpoint. Without one, the operator's default is selected and has an empty value, so that
     /// saving the form does not make it the endpoint's own.
-    pub fn new(texts: &Texts, service: &Service, own: Option<OnExhausted>) -> Self {
+    pub fn new(texts: &Texts, service: &Service, backlog: BacklogRules, own: Option<OnExhausted>) -> Self {
         let policy = &service.policy;
         let choice = |(rule, value)| {
             let is_selected = rule == own.unwrap_or(policy.on_exhausted);
-            (Rule::new(texts, policy, rule), if is_selected && own.is_none() { "" } else { value }, is_selected)
+            (
+                Rule::new(texts, policy, backlog, rule),
+                if is_selected && own.is_none() { "" } else { value },
+                is_selected,
+            )
         };
         Self { title: texts.after_last_attempt.title, choices: RULES.map(choice) }
     }

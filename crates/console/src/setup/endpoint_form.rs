@@ -28,6 +28,7 @@ use recadero_core::routing::conditions::Conditions;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::subscription::ALL_EVENTS;
 use recadero_core::settings::success::SuccessRule;
+use recadero_core::store::journal::spill::BacklogRules;
 use recadero_core::store::records::{Config, Endpoint};
 use recadero_core::webhook::custom_headers::CUSTOM_HEADERS_MAX;
 use uuid::Uuid;
@@ -488,6 +489,9 @@ async fn show_form(
         _ => service.policy.success,
     };
     let success_hint = (texts.endpoint_form.success_hint)(&(texts.settings.statuses)(service.policy.success));
+    let retention = page.workspace.as_ref().map(|workspace| workspace.retention).unwrap_or_default();
+    let backlog =
+        BacklogRules::of(&service.policy, retention, fields.chat.format.is_some_and(|format| format.is_chat()));
     let form = Form {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(title)]),
         texts,
@@ -517,7 +521,7 @@ async fn show_form(
         auth: AuthFields::new(&page, texts, &fields.auth, problem),
         certificate: CertificateFields::new(&page, texts, &fields.certificate, problem),
         rate: RateFields::new(texts, texts.rate.title, texts.rate.hint, &fields.rate, problem),
-        after_last_attempt: AfterLastAttempt::new(texts, service, fields.on_exhausted),
+        after_last_attempt: AfterLastAttempt::new(texts, service, backlog, fields.on_exhausted),
         can_recover: can_recover(service),
         recovers_by_default: service.policy.recover_by_default,
         errors: problem.map(|problem| FormErrors::new(texts, &service.event_types, problem)).unwrap_or_default(),

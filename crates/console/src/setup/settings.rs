@@ -87,7 +87,7 @@ async fn settings(page: Page, at: EndpointPath, State(service): State<Arc<Servic
         exclusions: Exclusions::find(&service, &page, &at.workspace, &endpoint).await?.map(Exclusions::without_link),
         statuses: (texts.settings.statuses)(endpoint.config.success_under(&service.policy)),
         timeout: duration(endpoint.config.timeout_under(&service.policy)),
-        after_last_attempt: Rule::new(texts, &service.policy, endpoint.on_exhausted),
+        after_last_attempt: Rule::new(texts, &service.policy, endpoint.rules, endpoint.on_exhausted),
         signing: Signing::new(&service, &page, &at, &endpoint),
         header_names: header_names.join(", "),
         rate: rate.map(texts.rate.value),

@@ -144,10 +144,12 @@ fn choices(service: &Service, texts: &Texts, endpoint: &Endpoint, restorable: u6
         add("all", label(restorable + waiting), with_time((texts.all_hint)(restorable, waiting), restorable + waiting));
     }
     if waiting > 0 {
-        let retention = duration(service.policy.limits.dropped_retention);
+        let retention = duration(endpoint.rules.dropped_retention);
         add("deliver", (texts.deliver)(waiting), with_time(without_dropped, waiting));
         let kept = service.policy.limits.dropped_events;
-        let hint = if waiting > kept {
+        let hint = if endpoint.archived_events() > 0 {
+            (texts.discard_archived_hint)(waiting)
+        } else if waiting > kept {
             (texts.discard_many_hint)(waiting, kept, &retention)
         } else {
             (texts.discard_hint)(waiting, &retention)

@@ -24,7 +24,7 @@ pub fn disable(service: &Service, page: Page, at: &EndpointPath, endpoint: &Endp
         title: (texts.confirm.disable)(&WebhookName::of(endpoint).text()),
         effects: vec![
             (texts.confirm.disable_effect)(endpoint.backlog_events),
-            waiting_limit(service, texts),
+            waiting_limit(service, texts, endpoint),
             texts.confirm.disable_undo.to_owned(),
         ],
         fields: from_field(at, &back),
@@ -37,9 +37,13 @@ pub fn disable(service: &Service, page: Page, at: &EndpointPath, endpoint: &Endp
 }
 
 /// How long the events of a disabled endpoint wait, and how many.
-pub fn waiting_limit(service: &Service, texts: &Texts) -> String {
-    let limits = &service.policy.limits;
-    (texts.overview.waiting_limit)(&duration(limits.backlog_age), limits.backlog_events)
+pub fn waiting_limit(service: &Service, texts: &Texts, endpoint: &Endpoint) -> String {
+    let age = duration(endpoint.rules.age);
+    if endpoint.spills() {
+        (texts.overview.waiting_age)(&age)
+    } else {
+        (texts.overview.waiting_limit)(&age, service.policy.limits.backlog_events)
+    }
 }
 
 pub fn delete(page: Page, at: &EndpointPath, endpoint: &Endpoint, back: String) -> Response {

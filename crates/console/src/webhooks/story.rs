@@ -202,7 +202,7 @@ impl Story {
                 self.quota = Some(ExceededQuota::find(service, page, workspace, endpoint, at_ms).await?);
             }
             DisableReason::Manual => {
-                self.facts.push(format!("{} {}", texts.disabled_next, waiting_limit(service, page.texts)));
+                self.facts.push(format!("{} {}", texts.disabled_next, waiting_limit(service, page.texts, endpoint)));
                 self.facts.extend(disabled_by(service, page.texts, workspace, endpoint).await?);
             }
             DisableReason::Exhausted => {

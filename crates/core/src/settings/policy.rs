@@ -100,7 +100,7 @@ pub struct ArchivePolicy {
     pub buffer_bytes: u64,
     /// Which events are kept.
     pub events: ArchivedEvents,
-    /// Whether [backlogs continue](crate::store::journal::spill) in it. No option sets this, and it needs storage format 9.
+    /// Whether [backlogs continue](crate::store::journal::spill) in it. The storage formats before 9 do not allow that.
     pub holds_backlogs: bool,
     /// Whether events then wait, and dropped ones are kept, for as long as it keeps them. An operator's own limit wins.
     pub extends_backlog_age: bool,
@@ -123,7 +123,7 @@ impl Default for ArchivePolicy {
             interval: Duration::from_secs(60),
             buffer_bytes: 256 << 20,
             events: ArchivedEvents::Routed,
-            holds_backlogs: false,
+            holds_backlogs: true,
             extends_backlog_age: true,
             extends_dropped_retention: true,
         }

@@ -12,7 +12,7 @@ use super::event_log::{EventPage, EventQuery, LoggedEvent};
 use super::history::{EventState, PastEvent};
 use super::journal::Gap;
 use super::queued_event::QueuedEvent;
-use super::records::Attempt;
+use super::records::{Attempt, Endpoint};
 use super::replays::ReplayFilter;
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 
@@ -45,6 +45,15 @@ pub trait Archive: Send + Sync {
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
+        after: u64,
+        limit: usize,
+    ) -> Result<ArchivedSequence>;
+
+    /// Returns the first `limit` events above a number that wait only in the archive, in order.
+    async fn spilled(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
         after: u64,
         limit: usize,
     ) -> Result<ArchivedSequence>;

@@ -352,6 +352,11 @@ impl Endpoint {
         self.rules.may_spill || self.spill.is_some()
     }
 
+    /// The number of its waiting events that only the archive has.
+    pub fn archived_events(&self) -> u64 {
+        self.spill.map_or(0, |spill| spill.events)
+    }
+
     /// Whether its next attempt should have begun. An egress outage concerns such endpoints.
     pub fn is_overdue(&self, now_ms: u64) -> bool {
         let (EndpointStatus::Enabled, Some(oldest_ms)) = (self.status(), self.oldest_ms) else { return false };

@@ -86,6 +86,10 @@ impl Archive for FixedArchive {
         Ok(Counted { events: 4, lacks })
     }
 
+    async fn spilled(&self, _: &WorkspaceId, _: &Endpoint, _: u64, _: usize) -> Result<ArchivedSequence> {
+        Ok(ArchivedSequence::default())
+    }
+
     async fn gaps(&self, _: &WorkspaceId, period: Range<u64>) -> Result<Vec<Gap>> {
         Ok(self.lacks()?.iter().filter_map(Lack::gap).filter(|gap| gap.touches(&period)).collect())
     }

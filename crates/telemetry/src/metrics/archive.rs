@@ -11,6 +11,8 @@ pub struct ArchiveMetrics {
     waiting_max: IntGauge,
     lag: Gauge,
     holds_intake: IntGauge,
+    backlog: IntGauge,
+    refill_stall: Gauge,
     stored: IntCounter,
     lost: IntCounter,
     errors: IntCounterVec,
@@ -42,6 +44,15 @@ impl ArchiveMetrics {
                 "archive_holds_intake",
                 "1 while events wait in RabbitMQ until the archive has caught up. Take the maximum over processes",
             ),
+            backlog: make.gauge(
+                "backlog_archived_events",
+                "Waiting events that only the archive has. They are part of `recadero_backlog_events`. Take the sum over processes",
+            ),
+            refill_stall: make.register(Gauge::with_opts(options(
+                "refill_stall_seconds",
+                "The longest time for which an endpoint has had room for events that wait in the archive, and has got none. \
+                 Take the maximum over processes",
+            ))),
             stored: make.counter("archive_records_total", "Events, attempts and drops stored in the archive"),
             lost: make
                 .counter("archive_lost_records_total", "Records that were lost before they could reach the archive"),
@@ -65,6 +76,10 @@ impl ArchiveMetrics {
                 self.waiting.set(clamp(*bytes));
                 self.waiting_max.set(clamp(*bytes_max));
                 self.lag.set(lag.as_secs_f64());
+            }
+            TelemetryEvent::ArchivedBacklogs { events, stall } => {
+                self.backlog.set(clamp(*events));
+                self.refill_stall.set(stall.as_secs_f64());
             }
             TelemetryEvent::Archived { records } => self.stored.inc_by(*records),
             TelemetryEvent::ArchiveLost { records, .. } => self.lost.inc_by(*records),

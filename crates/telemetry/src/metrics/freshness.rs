@@ -39,6 +39,7 @@ impl Freshness {
             TelemetryEvent::ArchiveBacklog { .. } => {
                 (&["archive_waiting_bytes", "archive_lag_seconds", "archive_holds_intake"], "")
             }
+            TelemetryEvent::ArchivedBacklogs { .. } => (&["backlog_archived_events", "refill_stall_seconds"], ""),
             _ => return,
         };
         let now = self.clock.monotonic();

@@ -76,6 +76,18 @@ texts! {
                 Es.events(waiting),
             ),
         }
+        /// The same if some of them wait in the archive.
+        discard_archived_hint(waiting: u64) {
+            en: {
+                let waiting = count(waiting, "waiting event", "waiting events");
+                format!("Discards {waiting}. Dropped lists only the oldest, but you can resend any period from the log.")
+            },
+            es: format!(
+                "Descarta {} en espera. En Descartados solo aparecen los más antiguos, pero puedes reenviar cualquier periodo \
+                 desde el registro.",
+                Es.events(waiting),
+            ),
+        }
         /// Dropped events that enabling cannot restore.
         not_restorable(dropped: u64) {
             en: format!(

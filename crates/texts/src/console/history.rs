@@ -25,6 +25,12 @@ texts! {
             en: "No events are sent while the webhook is disabled.",
             es: "No se envían eventos mientras el webhook está deshabilitado.",
         }
+        resend_must_wait {
+            en: "This webhook has a long queue. You can resend single events when it has caught up. A resend of several waits \
+                 until then.",
+            es: "Este webhook tiene una cola larga. Podrás reenviar eventos sueltos cuando se ponga al día. Un reenvío de varios \
+                 espera hasta entonces.",
+        }
         held_by_plan {
             en: "No events are sent because the plan does not include webhooks.",
             es: "No se envían eventos porque el plan no incluye webhooks.",

@@ -146,6 +146,11 @@ texts! {
             es: format!("Cada uno espera hasta {age}. Después, o a partir de {events} eventos, podemos descartar los más \
                          antiguos."),
         }
+        /// The same if only the age limits it.
+        waiting_age(age: &str) {
+            en: format!("Each waits for up to {age}, and is then dropped."),
+            es: format!("Cada uno espera hasta {age} y después se descarta."),
+        }
         unverified { en: "Your endpoint has not confirmed its URL yet", es: "Tu endpoint aún no ha confirmado su URL" }
         unverified_next {
             en: "To confirm it, your receiver must return the challenge in the event endpoint.verification. The \

@@ -160,6 +160,16 @@ texts! {
                     en: "This event is already in the queue.",
                     es: "Este evento ya está en cola.",
                 }
+                ProblemReason::ResendMustWait => {
+                    en: "This webhook has a long queue. You can resend single events when it has caught up.",
+                    es: "Este webhook tiene una cola larga. Podrás reenviar eventos sueltos cuando se ponga al día.",
+                }
+                ProblemReason::RetentionLosesBacklog => {
+                    en: "Keeping less would delete events that are still waiting for a webhook. Let it catch up, or discard \
+                         its queue first.",
+                    es: "Si conservas menos, se eliminarán eventos que aún esperan a un webhook. Deja que se ponga al día o \
+                         descarta antes su cola.",
+                }
                 ProblemReason::EventNotRetrying => {
                     en: "This event is no longer waiting for a retry.",
                     es: "Este evento ya no está a la espera de un reintento.",

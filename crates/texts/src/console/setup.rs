@@ -76,6 +76,17 @@ texts! {
             en: "While our storage has room, a queue may exceed that number and size.",
             es: "Mientras nos quede espacio, una cola puede superar esa cantidad y ese tamaño.",
         }
+        /// For a backlog that only its age limits.
+        hold_for_hint(age: &str) {
+            en: format!(
+                "Events wait for up to {age}. The price: one bad event stops the webhook until you skip it, or fix your server \
+                 and enable the webhook."
+            ),
+            es: format!(
+                "Los eventos esperan hasta {age}. A cambio, un solo evento defectuoso detiene el webhook hasta que lo saltes, o \
+                 corrijas tu servidor y lo habilites."
+            ),
+        }
         /// With the limits of the backlog: events, mebibytes and age.
         hold_hint(waiting: u64, size: u64, age: &str) {
             en: format!(

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -29,19 +29,22 @@ const DAY: Duration = Duration::from_hours(24);
 const EVENTS_MAX: u64 = 40;
 
 fn policy() -> Policy {
-    let archive = Some(ArchivePolicy { holds_backlogs: true, ..ArchivePolicy::default() });
-    let mut policy = Policy { archive, ..Policy::default() };
+    let mut policy = Policy { archive: Some(ArchivePolicy::default()), ..Policy::default() };
     policy.limits.backlog_events = EVENTS_MAX;
     policy
 }
 
 #[derive(Default)]
-struct Outage(AtomicBool);
+struct Outage {
+    is_on: AtomicBool,
+    requests: AtomicUsize,
+}
 
 #[async_trait]
 impl Gate for Outage {
     async fn admits(&self) -> bool {
-        !self.0.load(Ordering::SeqCst)
+        self.requests.fetch_add(1, Ordering::SeqCst);
+        !self.is_on.load(Ordering::SeqCst)
     }
 }
 
@@ -181,19 +184,19 @@ async fn events_wait_for_a_storage_that_is_away(open: &Open) {
     let it = Spilling::open(open).await;
     it.file(0..80).await;
     it.publish(80..100).await;
-    it.outage.0.store(true, Ordering::SeqCst);
+    it.outage.is_on.store(true, Ordering::SeqCst);
     let _feed = it.feed();
     let in_lanes = it.deliver().await.len() as u64;
     it.fixture.advance(10 * MINUTE);
     advance(Duration::from_secs(3)).await;
     assert_eq!((it.in_lanes().await, it.lost().await), (0, 0));
-    it.outage.0.store(false, Ordering::SeqCst);
+    it.outage.is_on.store(false, Ordering::SeqCst);
     assert_eq!(it.drain().await, Vec::from_iter(in_lanes..100));
 }
 
 async fn events_in_the_journal_need_no_storage(open: &Open) {
     let it = Spilling::open(open).await;
-    it.outage.0.store(true, Ordering::SeqCst);
+    it.outage.is_on.store(true, Ordering::SeqCst);
     it.publish(0..100).await;
     let _feed = it.feed();
     assert_eq!(it.drain().await, Vec::from_iter(0..100));
@@ -238,6 +241,22 @@ on_both_stores!(
     events_in_the_journal_need_no_storage,
     events_that_the_archive_has_expired_are_counted_and_later_ones_arrive,
 );
+
+#[tokio::test(start_paused = true)]
+async fn a_disabled_endpoint_that_has_its_reserve_causes_no_requests_to_the_storage() {
+    let mut requests = Vec::new();
+    for events in [10, 200] {
+        let it = Spilling::open(&open_memory).await;
+        it.fixture.disable("ep_a").await;
+        it.file(0..events).await;
+        let _feed = it.feed();
+        advance(MINUTE).await;
+        it.outage.requests.store(0, Ordering::SeqCst);
+        advance(10 * MINUTE).await;
+        requests.push(it.outage.requests.load(Ordering::SeqCst));
+    }
+    assert_eq!(requests[0], requests[1]);
+}
 
 #[tokio::test(start_paused = true)]
 async fn an_import_that_exceeds_the_memory_arrives_in_each_contacts_order_through_a_change_of_lanes() {

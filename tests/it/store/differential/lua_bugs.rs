@@ -52,6 +52,17 @@ const GROUPS: &[(&[Profile], &[Change])] = &[
     (&[Profile::Visits], VISIT_BUGS),
     (&[Profile::Moves], MOVE_BUGS),
     (&[Profile::Addresses], ADDRESS_BUGS),
+    (&[Profile::Spill], SPILL_BUGS),
+];
+
+const SPILL_BUGS: &[Change] = &[
+    ("if endpoint.spilled_from ~= args.after + 1 then", "if endpoint.spilled_from == 0 then"),
+    ("~= args.erased_ms then return nil end", "== '' then return nil end"),
+    ("if absent > 0 and args.reason then", "if false then"),
+    ("  endpoint.spilled_from = event.seq\n", ""),
+    ("if event.at_ms < args.since_ms or event.at_ms >= args.until_ms then return false end", ""),
+    ("if endpoint.spilled_from > 0 then return archived_reply{} end", ""),
+    ("rules.may_spill = kept_ms >= rules.age_ms", "rules.may_spill = false"),
 ];
 
 const ADDRESS_BUGS: &[Change] = &[

@@ -52,7 +52,7 @@ async fn ask_skip(page: Page, at: EventPath, State(service): State<Arc<Service>>
     let afterwards = if endpoint.dropped.events >= limits.dropped_events {
         texts.skip_without_room.to_owned()
     } else {
-        (texts.skip_effect)(&duration(limits.dropped_retention))
+        (texts.skip_effect)(&duration(endpoint.rules.dropped_retention))
     };
     let question = Question {
         title: (texts.skip_question)(at.event.as_str()),

@@ -250,7 +250,7 @@ mod tests {
 
     #[test]
     fn events_wait_as_long_as_the_archive_keeps_them_for_the_workspace() {
-        let archive = ArchivePolicy { holds_backlogs: true, ..ArchivePolicy::default() };
+        let archive = ArchivePolicy::default();
         let days = |days| Retention { log_days: Some(days), ..Retention::default() };
         let usual = Retention::default();
         for (archive, retention, is_chat, expected) in [
