@@ -186,8 +186,14 @@ impl Feed<'_> {
     }
 
     async fn shrink(&self, (workspace, endpoint): &Target, keep: Window) -> Result<bool> {
-        let archived = self.archive.read(workspace, Extent::Files, read::period_with_all_payloads).await?;
-        Ok(self.archive.parts.store.shrink(workspace, endpoint, &Shrink { keep, archived }).await? > 0)
+        let periods = self.archive.read(workspace, Extent::Files, read::periods_with_all_payloads).await?;
+        // A restart leaves a gap, in which the endpoint has probably got nothing.
+        for archived in periods.into_iter().rev() {
+            if self.archive.parts.store.shrink(workspace, endpoint, &Shrink { keep, archived }).await? > 0 {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn note(&self, target: &Target, change: impl FnOnce(&mut Backlog)) {

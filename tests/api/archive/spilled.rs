@@ -6,7 +6,7 @@ use recadero_core::store::outbox::LeasedNotice;
 use serde_json::{Value, json};
 
 use super::fixture::{Archived, DAY, SECOND, names};
-use crate::console::Browser;
+use crate::console::{Browser, link};
 use crate::service::StoreKind;
 
 promises! {
@@ -17,7 +17,7 @@ promises! {
     the_owner_is_reminded_and_warned_of_the_age_but_not_of_a_full_queue,
 }
 
-/// `old` was dropped. Of `e0` to `e79`, eleven are in the lane, some in a file, and the rest in the journal.
+/// `old` was dropped. Of `e-0` to `e-79`, eleven are in the lane, some in a file, and the rest in the journal.
 async fn spilled(kind: StoreKind) -> (Archived, String) {
     let it = Archived::with_limits(kind, Limits { backlog_events: 10, ..Limits::default() }).await;
     let endpoint = it.endpoint().await;
@@ -32,7 +32,7 @@ async fn spilled(kind: StoreKind) -> (Archived, String) {
 }
 
 async fn page(it: &Archived, path: &str) -> String {
-    Browser::of(it, "acme", false).await.get(&path.replace("/v1", "/console")).await.text
+    Browser::of(it, "acme", false).await.get(&path.replace("/v1/", "/console/")).await.text
 }
 
 async fn backlog(it: &Archived, endpoint: &str) -> Value {
@@ -46,13 +46,15 @@ async fn counts_lists_and_states_include_the_events_in_the_archive(kind: StoreKi
     let sequence = it.all(&format!("{endpoint}/sequence?after=1&limit=7")).await;
     let listed = Vec::from_iter(sequence.iter().map(|it| json!([it["event_id"], it["state"]])));
     assert_eq!(listed, Vec::from_iter(names("e", 0..80).iter().map(|id| json!([id, "waiting"]))));
-    for event in ["e20", "e70"] {
+    for event in ["e-20", "e-70"] {
         assert_eq!(it.get(&format!("{endpoint}/events/{event}")).await.body["state"], "waiting");
         assert!(page(&it, &format!("{endpoint}/events/{event}")).await.contains(">Waiting<"));
     }
-    let shown = |text: String| Vec::from_iter((0..80).filter(|it| text.contains(&format!("/events/e{it}\""))));
-    assert_eq!(shown(page(&it, &format!("{endpoint}/queue")).await), Vec::from_iter(0..50));
-    assert_eq!(shown(page(&it, &format!("{endpoint}/queue?cursor=51")).await), Vec::from_iter(50..80));
+    let shown = |text: String| Vec::from_iter((0..80).filter(|it| text.contains(&format!("/events/e-{it}\""))));
+    let first = page(&it, &format!("{endpoint}/queue")).await;
+    let second = page(&it, &link(&first, "Next").unwrap()).await;
+    let first_again = page(&it, &link(&second, "Previous").unwrap()).await;
+    assert_eq!([first, second, first_again].map(shown), [0..50, 50..80, 0..50].map(Vec::from_iter));
 }
 
 async fn a_single_resend_is_refused_and_the_pages_say_so_beforehand(kind: StoreKind) {
@@ -73,7 +75,7 @@ async fn a_single_resend_is_refused_and_the_pages_say_so_beforehand(kind: StoreK
 async fn a_handover_finds_its_event_in_the_archive(kind: StoreKind) {
     let (it, endpoint) = spilled(kind).await;
     it.post(&format!("{endpoint}/disable"), "").await;
-    let enabled = it.post(&format!("{endpoint}/enable"), r#"{"after": "e49"}"#).await;
+    let enabled = it.post(&format!("{endpoint}/enable"), r#"{"after": "e-49"}"#).await;
     assert_eq!(enabled.status, 200, "{enabled:?}");
     assert_eq!(backlog(&it, &endpoint).await, json!([30, 30]));
 }
@@ -85,7 +87,8 @@ async fn a_retention_that_would_delete_waiting_events_is_refused_until_they_are_
         assert!(refused.status == 409 && refused.text.contains("would delete 69 events"), "{refused:?}");
     }
     it.post(&format!("{endpoint}/disable"), "").await;
-    assert_eq!(it.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await.body["discarded"], 80);
+    it.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await;
+    assert_eq!(backlog(&it, &endpoint).await, json!([0, 0]));
     assert_eq!(it.patch("/v1/workspaces/acme", r#"{"keep_payloads": false}"#).await.status, 200);
 }
 

@@ -133,10 +133,16 @@ async fn consecutive(view: &View<'_>, files: Vec<File>, wanted: &Wanted<'_>, sin
     Ok((refill.until > refill.after).then_some(refill))
 }
 
-/// The latest period of which the files have every event with its payload.
-pub async fn period_with_all_payloads(view: View<'_>) -> Result<Range<u64>> {
-    let since_ms = view.kept_since_ms().max(view.coverage.began_ms).max(view.privacy.payloads_since_ms());
-    let period = since_ms..view.status.archived_until_ms();
-    let gaps = view.expected_gaps(&period).await?;
-    Ok(gaps.last().map_or(since_ms, |gap| gap.until_ms + 1)..period.end)
+/// The periods of which the files have every event with its payload, in order.
+pub async fn periods_with_all_payloads(view: View<'_>) -> Result<Vec<Range<u64>>> {
+    let mut since_ms = view.kept_since_ms().max(view.coverage.began_ms).max(view.privacy.payloads_since_ms());
+    let until_ms = view.status.archived_until_ms();
+    let mut periods = Vec::new();
+    for gap in view.expected_gaps(&(since_ms..until_ms)).await? {
+        periods.push(since_ms..gap.since_ms);
+        since_ms = gap.until_ms + 1;
+    }
+    periods.push(since_ms..until_ms);
+    periods.retain(|period| !period.is_empty());
+    Ok(periods)
 }

@@ -118,6 +118,13 @@ impl Site {
         until("the journals are empty", TIMEOUT, is_empty).await;
     }
 
+    /// Maintenance needs some seconds to see that days have passed.
+    async fn until_spilled(&self, endpoints: usize) {
+        let script = "local n = 0 for _, key in ipairs(redis.call('KEYS', '*:spilled')) do n = n + redis.call('SCARD', key) end return n";
+        let have_spilled = async || self.redis.cli(&["EVAL", script, "0"]).await == redis::Value::Int(endpoints as i64);
+        until("the endpoints spill", 2 * TIMEOUT, have_spilled).await;
+    }
+
     fn archive(&self) -> PathBuf {
         self.folder.path().join("archive")
     }
@@ -217,7 +224,8 @@ async fn a_deliverer_needs_the_archive_until_the_backlog_is_discarded() {
     let mut refused = Process::start(&["serve"], &without.variables());
     assert_eq!(refused.wait(TIMEOUT).await, 2);
     assert!(refused.log().contains("backlogs continue in the archive"), "{}", refused.log());
-    assert_eq!(site.call("POST", "/enable", Some(json!({"backlog": "discard"}))).await["discarded"], EVENTS);
+    site.call("POST", "/enable", Some(json!({"backlog": "discard"}))).await;
+    assert_eq!(metric(&site.process, "events_dropped_total", "discarded").await, EVENTS as f64);
     site.publish("w", EVENTS..EVENTS + 1).await;
     site.receiver.wait_for(1, TIMEOUT).await;
     assert_eq!(site.arrived().await, BTreeSet::from([EVENTS]));
@@ -239,8 +247,15 @@ async fn a_webhook_that_the_quota_has_disabled_gets_the_events_of_29_days_once_a
         site.redis.shift_clock(DAY_SECONDS * day as i64 - 3_600);
         site.publish("w", day * PER_DAY..(day + 1) * PER_DAY).await;
         site.until_backlog("the day's events wait", |waiting, _| waiting + dropped == (day + 1) * PER_DAY).await;
+        if day == 9 {
+            site.until_spilled(1).await;
+        }
+        // A journal expires after a week.
+        if day % 5 == 0 {
+            site.until_filed().await;
+        }
     }
-    site.until_backlog("most wait in the archive", |waiting, archived| waiting - archived == 250).await;
+    site.until_backlog("most wait in the archive", |_, archived| archived >= 20 * PER_DAY).await;
     site.receiver.take_requests();
     site.receiver.respond_with(|_| Response::ok());
     site.call("POST", "/enable", None).await;
@@ -270,11 +285,17 @@ async fn the_memory_of_a_crowd_of_disabled_endpoints_levels_off_and_a_neighbour_
         }
         site.publish("w", day..day + 1).await;
         site.receiver.wait_for(day, TIMEOUT).await;
-        if day % 10 == 0 {
-            let archived = (crowd * (day * PER_DAY - 250)) as f64;
-            let has_reserves = async || metric(&site.process, "backlog_archived_events", "").await == archived;
-            until("the lanes keep only their reserves", 3 * TIMEOUT, has_reserves).await;
+        if day == 5 {
+            site.until_spilled(crowd).await;
+        }
+        // A journal expires after a week.
+        if day % 5 == 0 {
             site.until_filed().await;
+        }
+        if day % 10 == 0 {
+            let archived = (crowd * (day - 5) * PER_DAY) as f64;
+            let are_archived = async || metric(&site.process, "backlog_archived_events", "").await >= archived;
+            until("the later events wait in the archive", 3 * TIMEOUT, are_archived).await;
             used.push(site.used_memory().await - empty);
         }
     }

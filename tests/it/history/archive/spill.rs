@@ -148,6 +148,25 @@ async fn the_events_of_29_days_leave_the_store_and_arrive_after_enable(open: &Op
     assert_eq!(it.drain().await, Vec::from_iter(0..145));
 }
 
+async fn the_lanes_shrink_past_a_gap_without_events_but_keep_those_of_another(open: &Open) {
+    let it = Spilling::open(open).await;
+    let journal = it.fixture.store.journal().unwrap();
+    it.fixture.disable("ep_a").await;
+    it.file(0..24).await;
+    it.publish(24..27).await;
+    journal.cut_journal(partition_of("w"), 0).await.unwrap();
+    it.file(27..35).await;
+    journal.add_gap_since(it.fixture.now_ms()).await.unwrap();
+    it.fixture.advance(MINUTE);
+    it.file(35..60).await;
+    let feed = it.feed();
+    until("the lanes end with the events of the cut", TIMEOUT, async || it.in_lanes().await == 27).await;
+    drop(feed);
+    it.fixture.enable("ep_a").await;
+    let _feed = it.feed();
+    assert_eq!(it.drain().await, Vec::from_iter(0..60));
+}
+
 async fn an_erased_contact_does_not_return_and_counts_as_no_loss(open: &Open) {
     for is_cleaned in [false, true] {
         let it = Spilling::open(open).await;
@@ -235,6 +254,7 @@ macro_rules! on_both_stores {
 on_both_stores!(
     a_backlog_beyond_its_limit_returns_once_and_in_order_through_two_feeds,
     the_events_of_29_days_leave_the_store_and_arrive_after_enable,
+    the_lanes_shrink_past_a_gap_without_events_but_keep_those_of_another,
     an_erased_contact_does_not_return_and_counts_as_no_loss,
     the_events_of_a_cut_journal_are_counted_as_lost_and_the_others_arrive,
     events_wait_for_a_storage_that_is_away,
