@@ -45,7 +45,7 @@ async fn creating_an_endpoint_returns_201_with_its_id_and_secret(kind: StoreKind
             "state": "ok", "detail": null, "next_attempt_at": null, "backlog_seconds": null, "overloaded": false,
         },
         "report": {"state": "new", "cause": null, "explanation": null, "next_step": "test"},
-        "backlog": {"events": 0, "oldest_at": null}, "last_attempt": null,
+        "backlog": {"events": 0, "archived": 0, "oldest_at": null}, "last_attempt": null,
         "secret_overlap_until": null,
         "created_at": "2026-01-01T00:00:00.000Z", "updated_at": "2026-01-01T00:00:00.000Z",
     });
@@ -345,7 +345,7 @@ async fn disabling_holds_events_and_enabling_delivers_or_discards_them(kind: Sto
     service.append(&path, "e1").await;
     service.append(&path, "e2").await;
     let backlog = service.get(&path).await.body["backlog"].clone();
-    assert_eq!(backlog, json!({"events": 2, "oldest_at": "2026-01-01T00:00:05.000Z"}));
+    assert_eq!(backlog, json!({"events": 2, "archived": 0, "oldest_at": "2026-01-01T00:00:05.000Z"}));
 
     let invalid = service.post(&format!("{path}/enable"), r#"{"backlog":"keep"}"#).await;
     assert!(invalid.problem().starts_with("422 invalid_body backlog: must be one of deliver, discard"), "{invalid:?}");
@@ -359,7 +359,7 @@ async fn disabling_holds_events_and_enabling_delivers_or_discards_them(kind: Sto
     service.post(&format!("{path}/disable"), "").await;
     service.post(&format!("{path}/disable"), "").await;
     let discarded = service.post(&format!("{path}/enable"), r#"{"backlog":"discard"}"#).await.body;
-    assert_eq!(discarded["backlog"], json!({"events": 0, "oldest_at": null}));
+    assert_eq!(discarded["backlog"], json!({"events": 0, "archived": 0, "oldest_at": null}));
     let expected = ["disabled manual", "enabled", "disabled manual", "enabled", "dropped discarded 2"];
     assert_eq!(service.seen.all(), expected, "one telemetry event for each change");
 

@@ -16,12 +16,14 @@ chart = helm.Chart.load(str(TOP / CHART))
 RUNBOOK = "https://docs.rs/crate/recadero/latest/source/"
 SECRETS = {"amqp-url": "amqp://rabbitmq/%2f", "redis-url": "redis://redis", "admin-tokens": "0" * 32}
 
+WITH_ARCHIVE = {"archive-url": "s3://bucket/archive", "run-without": "encryption,mail"}
+
 
 def release(name, namespace, **values):
     """Returns the PrometheusRule and the dashboards of a release, the latter by the last part of their file's name."""
     values = {
         "secrets": SECRETS,
-        "config": {"run-without": "archive,encryption,mail"} | values.pop("config", {}),
+        "config": WITH_ARCHIVE | values.pop("config", {}),
         "prometheusRule": {"enabled": True} | values.pop("rules", {}),
         "dashboards": {"enabled": True} | values.pop("dashboards", {}),
     } | values
@@ -93,7 +95,7 @@ class Values(unittest.TestCase):
             ({}, 2592000),
             ({"archive-retention": "7d"}, 604800),
             ({"archive-retention": "2d"}, 259200),
-            ({"run-without": "archive"}, 259200),
+            ({"archive-url": "", "run-without": "archive,encryption,mail"}, 259200),
             ({"backlog-max-age": "30m"}, 1800),
         ):
             rule = self.rules(config=config)["RecaderoEventsExpireSoon"]

@@ -18,7 +18,7 @@ use recadero_core::settings::policy::Policy;
 use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents};
 use recadero_core::store::archive::Archive as _;
 use recadero_core::store::event_log::EventQuery;
-use recadero_core::store::journal::spill::{Refill, Refilled, Shrink, SpillState, SpillStore};
+use recadero_core::store::journal::spill::{DiscardedSpill, Refill, Refilled, Shrink, SpillState, SpillStore};
 use recadero_core::store::journal::{
     ArchiveLink, ArchivedResend, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
 };
@@ -321,6 +321,10 @@ impl SpillStore for Connection {
 
     async fn spill_state(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<SpillState>> {
         self.process.call(self.memory().spill_state(workspace, endpoint)).await
+    }
+
+    async fn discarded_spills(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<DiscardedSpill>> {
+        self.process.call(self.memory().discarded_spills(workspace, endpoint)).await
     }
 
     async fn refill(

@@ -29,6 +29,7 @@ use async_trait::async_trait;
 use recadero_core::flow::keyed_permits::KeyedPermits;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::ArchiveWork;
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::archive::{
     self, ArchivedAttempts, ArchivedEvent, ArchivedSequence, AttemptQuery, Counted, Lack,
 };
@@ -36,7 +37,7 @@ use recadero_core::store::event_log::{EventPage, EventQuery, LoggedEvent};
 use recadero_core::store::event_state::per_number;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::Gap;
-use recadero_core::store::journal::spill::Spill;
+use recadero_core::store::journal::spill::DiscardedSpill;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::ReplayFilter;
 use recadero_core::store::{self, StoreError};
@@ -128,7 +129,12 @@ impl archive::Archive for Archive {
         limit: usize,
     ) -> store::Result<ArchivedSequence> {
         let Some(spill) = endpoint.spill else { return Ok(ArchivedSequence::default()) };
-        self.answer(workspace, |view| spilled(view, &endpoint.id, spill, after, limit)).await
+        let numbers = &(after.max(spill.cursor).saturating_add(1)..u64::MAX);
+        let read = |view| async move {
+            let events = queued(&view, &endpoint.id, numbers.clone(), spill.since_ms..u64::MAX, limit).await?;
+            Ok(ArchivedSequence { events, lacks: lacks(&view) })
+        };
+        self.answer(workspace, read).await
     }
 
     async fn count_replay(
@@ -252,21 +258,31 @@ async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize
         let decided = per_number(earlier.into_iter().chain([record]).collect());
         events.extend(decided.into_iter().filter(|event| event.state != EventState::Waiting));
     }
-    let lacks = if view.skipped_periods.has_any() { vec![Lack::Unreadable] } else { Vec::new() };
-    Ok(ArchivedSequence { events, lacks })
+    for DiscardedSpill { numbers, at_ms } in view.archive.parts.store.discarded_spills(view.workspace, endpoint).await?
+    {
+        let numbers = numbers.start.max(after.saturating_add(1))..numbers.end;
+        if !numbers.is_empty() {
+            let discarded = queued(&part, endpoint, numbers, 0..at_ms + 1, limit).await?;
+            let state = EventState::Dropped(DropReason::Discarded);
+            events.extend(discarded.into_iter().map(|event| PastEvent { state, at_ms, ..event }));
+        }
+    }
+    events = per_number(events);
+    events.truncate(limit);
+    Ok(ArchivedSequence { events, lacks: lacks(&view) })
 }
 
-async fn spilled(
-    view: View<'_>,
+/// The first `limit` events that were queued under some numbers within a period, as they were then.
+async fn queued(
+    view: &View<'_>,
     endpoint: &EndpointId,
-    spill: Spill,
-    after: u64,
+    numbers: Range<u64>,
+    period: Range<u64>,
     limit: usize,
-) -> Result<ArchivedSequence> {
-    let keys = Key::queued(view.workspace, endpoint).above(after.max(spill.cursor));
-    let mut queued = view.scan(keys, spill.since_ms..u64::MAX).await?;
+) -> Result<Vec<PastEvent>> {
+    let mut entries = view.scan(Key::queued(view.workspace, endpoint).between(numbers), period).await?;
     let mut events: Vec<PastEvent> = Vec::new();
-    while let Some(entry) = queued.next().await? {
+    while let Some(entry) = entries.next().await? {
         let (seq, at_ms) = (entry.number(), entry.at_ms);
         // If a number was given out twice, the later record counts.
         events.pop_if(|earlier| earlier.seq == seq);
@@ -284,6 +300,9 @@ async fn spilled(
             });
         }
     }
-    let lacks = if view.skipped_periods.has_any() { vec![Lack::Unreadable] } else { Vec::new() };
-    Ok(ArchivedSequence { events, lacks })
+    Ok(events)
+}
+
+fn lacks(view: &View<'_>) -> Vec<Lack> {
+    if view.skipped_periods.has_any() { vec![Lack::Unreadable] } else { Vec::new() }
 }

@@ -4,6 +4,7 @@
 //! cursor and the last erasure that it has read. A crash or a second feed thus repeats nothing.
 
 mod absences;
+mod plan;
 mod read;
 
 use std::collections::BTreeMap;
@@ -15,16 +16,16 @@ use futures_util::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use recadero_core::flow::keyed_permits::KeyedPermits;
 use recadero_core::ids::{EndpointId, WorkspaceId};
-use recadero_core::memory_pressure::{bytes_to_free, is_near_pressure};
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::journal::spill::{Shrink, SpillState, Window};
 use tokio::time::{Instant, sleep, timeout};
 
+use self::plan::Plan;
 use self::read::Wanted;
 use crate::error::{Error, Result};
 use crate::view::Extent;
-use crate::{Archive, Owner};
+use crate::{Archive, Owner, Parts};
 
 /// How often endpoints that spill are looked for, and the memory is read.
 const SEARCH_EVERY: Duration = Duration::from_secs(2);
@@ -142,29 +143,34 @@ impl Feed<'_> {
 
     /// Refills or shrinks the lanes. Returns whether the cursor has moved.
     async fn step(&self, target: &Target, state: SpillState) -> Result<bool> {
-        let (memory, limits) = (*self.memory.lock(), &self.archive.parts.limits);
-        let reserve = Window::reserve(limits);
-        let is_frugal = !state.may_send || is_near_pressure(memory);
-        let window = if is_frugal { reserve } else { Window::sending(limits, memory.1) };
-        // New events of a workspace that keeps no payloads are safe only in the lanes.
-        let room = window.room(if state.deletes_payloads { Window::EMPTY } else { state.in_lanes });
+        let mut plan = Plan::of(&state, &self.archive.parts.limits, *self.memory.lock());
+        if !matches!(plan, Plan::Refill(_)) && self.is_expiring(target, &state).await? {
+            plan = Plan::Refill(Window::ONE);
+        }
         self.note(target, |backlog| {
             backlog.events = state.spill.events;
-            backlog.wanting_since = room.map(|_| backlog.wanting_since.unwrap_or_else(Instant::now));
+            let is_wanting = matches!(plan, Plan::Refill(_));
+            backlog.wanting_since = is_wanting.then(|| backlog.wanting_since.unwrap_or_else(Instant::now));
         });
-        let is_short = !state.may_send || bytes_to_free(memory) > 0;
-        // A refill can exceed its room by one event, which is not worth taking back.
-        let is_large = state.in_lanes.exceeds(Window { bytes: 2 * reserve.bytes, ..reserve });
-        if room.is_none() && !(is_short && is_large && state.rules.may_spill) {
+        match plan {
+            Plan::Rest => Ok(false),
+            Plan::Refill(room) => self.reading(target, self.refill(target, state, room)).await,
+            Plan::Shrink(keep) => self.reading(target, self.shrink(target, keep)).await,
+        }
+    }
+
+    /// Whether the archive may have deleted the next events. They must not count as waiting until the lanes have room.
+    async fn is_expiring(&self, (workspace, _): &Target, state: &SpillState) -> Result<bool> {
+        let Parts { store, clock, policy, .. } = &self.archive.parts;
+        let age = Duration::from_millis(clock.unix_ms().saturating_sub(state.spill.since_ms));
+        if state.spill.events == 0 || age < state.rules.age.min(policy.retention) {
             return Ok(false);
         }
-        let _permit = self.reads.acquire(target.0.clone()).await;
-        let work = async {
-            match room {
-                Some(room) => self.refill(target, state, room).await,
-                None => self.shrink(target, reserve).await,
-            }
-        };
+        Ok(age > store.workspace(workspace).await?.unwrap_or_default().retention.log_age(policy.retention))
+    }
+
+    async fn reading(&self, (workspace, _): &Target, work: impl Future<Output = Result<bool>>) -> Result<bool> {
+        let _permit = self.reads.acquire(workspace.clone()).await;
         timeout(READ_TIME_MAX, work).await.unwrap_or(Err(Error::TimedOut))
     }
 

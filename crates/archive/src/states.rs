@@ -11,6 +11,7 @@ use std::ops::Range;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::ids::{EndpointId, EventId};
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::event_log::Delivery;
@@ -244,6 +245,21 @@ async fn ask_store(view: &View<'_>, endpoint: &EndpointId, mut trails: Vec<&mut 
             } else if fact.state.is_none() {
                 unknown.insert(seq);
             }
+        }
+    }
+
+    let discards =
+        if unknown.is_empty() { Vec::new() } else { store.discarded_spills(view.workspace, endpoint).await? };
+    for trail in &mut trails {
+        let seq = trail.queued.seq;
+        if let Some(discard) = discards.iter().find(|discard| discard.numbers.contains(&seq))
+            && unknown.remove(&seq)
+        {
+            trail.facts.push(Fact {
+                seq,
+                state: Some(EventState::Dropped(DropReason::Discarded)),
+                at_ms: discard.at_ms,
+            });
         }
     }
 

@@ -11,7 +11,7 @@
 //!    that an egress outage has postponed
 //!
 //! Other records for the archive count as memory that is about to be freed. A backlog that may [spill](crate::store::journal::spill) does so
-//! from 75 % on, and loses no waiting event.
+//! from 75 % on. It loses waiting events only in the last step, and only if it may not send.
 //!
 //! Borrowed memory does not count towards pressure, the faster sweep or early archive files. While borrowed events can pay for a
 //! shortage, the newest history stays.

@@ -24,7 +24,7 @@ use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::relief::{BehindRule, Evictions, Holder, Relief, lower_largest, scale};
 use recadero_core::memory_pressure::report::{EndpointMemory, NodeMemory};
 use recadero_core::memory_pressure::{
-    EvictionCandidate, MemoryPressure, bytes_to_free, history_to_free, usage_permille,
+    EvictionCandidate, MemoryPressure, bytes_to_free, critical_bytes, history_to_free, usage_permille,
 };
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::reporting::notice::DropReason;
@@ -50,6 +50,9 @@ const EVICTION_TIME_MAX: Duration = Duration::from_secs(1);
 /// How long an endpoint whose eviction was refused counts as having nothing to evict. Smaller ones would otherwise be spared
 /// for it.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
+
+/// Backlogs that spill have this long to leave a store that is about to stop the intake. Only then do they lose what has stayed.
+const SHRINK_TIME: Duration = Duration::from_secs(60);
 
 /// How long after a warning the store is not asked again. It decides whether another one is due.
 const WARNING_PAUSE: Duration = Duration::from_secs(10 * 60);
@@ -78,6 +81,8 @@ pub struct Memory {
     components: Components,
     waker: Waker,
     pressure: MemoryPressure,
+    /// Since when the intake has been about to stop, in monotonic time.
+    critical_since: Option<Duration>,
     /// The partitions that this process owns.
     findings: BTreeMap<Partition, Findings>,
     histories: Arc<Histories>,
@@ -121,6 +126,7 @@ impl Memory {
             components,
             waker,
             pressure: MemoryPressure::default(),
+            critical_since: None,
             findings: BTreeMap::new(),
             histories,
             cutter,
@@ -183,6 +189,7 @@ impl Memory {
         let (_, max) = usage.fullest;
         let urgency = if max == 0 { Urgency::Unlimited } else { self.cutter.wake().max(Urgency::Watching) };
         let now = self.components.clock.monotonic();
+        self.critical_since = (critical_bytes(usage.fullest) > 0).then(|| self.critical_since.unwrap_or(now));
         self.refused_until.retain(|_, until| *until > now);
         self.warned_until.retain(|_, until| *until > now);
         let has_room = history_to_free(usage.fullest) == 0;
@@ -289,8 +296,15 @@ impl Memory {
         } else if measured.may_send && self.delays.is_draining() {
             footprint.evictable = 0;
             footprint.behind = footprint.waiting + footprint.dropped;
+        } else if !measured.may_send && !self.have_backlogs_had_time_to_shrink() {
+            // Only one that spills has this while it may not send.
+            footprint.behind = 0;
         }
         EndpointMemory { footprint, ..measured.clone() }
+    }
+
+    fn have_backlogs_had_time_to_shrink(&self) -> bool {
+        self.critical_since.is_some_and(|since| self.components.clock.monotonic() >= since + SHRINK_TIME)
     }
 
     /// A full node stops the intake for the workspaces of all nodes.

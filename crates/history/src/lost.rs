@@ -49,9 +49,10 @@ pub(crate) async fn read(
 /// The loss of an endpoint that was created at `created_ms`.
 pub(crate) fn of(loss: Loss, created_ms: u64, payloads: Payloads) -> Lost {
     let since_ms = loss.received_since_ms(created_ms);
+    let payloads = if loss.unarchived < loss.events { payloads } else { Payloads::NotKept };
     match payloads {
         Payloads::Kept(extent) if extent.since_ms <= loss.last_ms => {
-            let is_archive_incomplete = since_ms < extent.complete_since_ms();
+            let is_archive_incomplete = since_ms < extent.complete_since_ms() || loss.unarchived > 0;
             Lost { loss, is_archived: true, is_archive_incomplete, since_ms }
         }
         Payloads::Unknown => Lost { loss, is_archived: true, is_archive_incomplete: true, since_ms },

@@ -171,7 +171,8 @@ impl RedisStore {
                 let backlog = self.run_on_lanes(workspace, endpoint, &ReadBacklog {}).await?;
                 is_behind = backlog.is_some_and(|backlog| backlog.is_behind_or_postponed());
             }
-            let evict = Evict { limit: DROPS_PER_STEP, bytes, is_behind, only_borrowed: false };
+            let evict =
+                Evict { limit: DROPS_PER_STEP, bytes, is_behind, is_critical: includes_behind, only_borrowed: false };
             Ok(self.run_eviction(workspace, endpoint, &evict).await?.unwrap_or_default())
         };
         self.timed(StoreOperation::Evict, evict).await

@@ -296,6 +296,7 @@ record! {
         is_told: u8,
         copies: u64,
         last_seq: u64,
+        unarchived: u64,
     }
 }
 

@@ -11,11 +11,13 @@ use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::journal::spill::{
-    BacklogRules, Refill, Refilled, SHRINK_EVENTS_MAX, Shrink, Spill, SpillState, SpillStore, Window,
+    BacklogRules, DiscardedSpill, Refill, Refilled, SHRINK_EVENTS_MAX, Shrink, Spill, SpillState, SpillStore, Window,
 };
 use recadero_core::store::queued_event::QueuedEvent;
 
-use self::scripts::{BeginSpill, ReadSpill, RefillLanes, RulesReply, ShrinkLanes, SpillReply, SpilledEvent};
+use self::scripts::{
+    BeginSpill, ReadDiscardedSpills, ReadSpill, RefillLanes, RulesReply, ShrinkLanes, SpillReply, SpilledEvent,
+};
 use crate::RedisStore;
 use crate::lanes::event;
 use crate::scripts::arguments::Digits;
@@ -41,6 +43,15 @@ impl SpillStore for RedisStore {
             rules: BacklogRules::from(&reply.rules),
             deletes_payloads: reply.deletes_payloads,
         }))
+    }
+
+    async fn discarded_spills(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<DiscardedSpill>> {
+        let call = self.endpoint_call(workspace, endpoint, &ReadDiscardedSpills {});
+        let replies = self.timed(StoreOperation::Spill, self.connections.run(&call)).await?;
+        Ok(replies
+            .into_iter()
+            .map(|it| DiscardedSpill { numbers: it.after + 1..it.last_seq + 1, at_ms: it.at_ms })
+            .collect())
     }
 
     async fn refill(

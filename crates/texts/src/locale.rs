@@ -6,6 +6,7 @@ use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::failures::FailureCause;
 use recadero_core::process::clock::{TimeUnit, in_whole_unit, rfc3339};
 
+use crate::words::are_days;
 use crate::{Text, Texts, count};
 
 /// The language of e-mails and of the console.
@@ -55,6 +56,7 @@ texts! {
         seconds(n: u64) { en: count(n, "second", "seconds"), es: count(n, "segundo", "segundos") }
         minutes(n: u64) { en: count(n, "minute", "minutes"), es: count(n, "minuto", "minutos") }
         hours(n: u64) { en: count(n, "hour", "hours"), es: count(n, "hora", "horas") }
+        days(n: u64) { en: count(n, "day", "days"), es: count(n, "día", "días") }
         date_and_time(date: &str, time: &str) {
             en: format!("{date} at {time} UTC"),
             es: format!("{date} a las {time} UTC"),
@@ -91,6 +93,7 @@ impl Locale {
             TimeUnit::Millisecond => format!("{count} ms"),
             TimeUnit::Second => (self.wording().seconds)(count),
             TimeUnit::Minute => (self.wording().minutes)(count),
+            TimeUnit::Hour if are_days(count) => (self.wording().days)(count / 24),
             TimeUnit::Hour => (self.wording().hours)(count),
         }
     }
@@ -115,6 +118,7 @@ mod tests {
         let time = |locale: Locale, ms| locale.duration(Duration::from_millis(ms));
         assert_eq!(time(Locale::En, 30 * 60_000), "30 minutes");
         assert_eq!(time(Locale::En, 72 * 3_600_000), "72 hours");
+        assert_eq!(time(Locale::Es, 720 * 3_600_000), "30 días");
         assert_eq!(time(Locale::En, 1_000), "1 second");
         assert_eq!(time(Locale::Es, 5_000), "5 segundos");
         assert_eq!(time(Locale::Es, 60_000), "1 minuto");

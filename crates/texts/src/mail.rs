@@ -159,6 +159,11 @@ texts! {
             en: format!("Not delivered: {events}, kept until {deadline} if there is room."),
             es: format!("Sin entregar: {events}. Los conservamos hasta el {deadline}, si hay espacio."),
         }
+        /// The same for a backlog that only its age limits.
+        at_stake_until(events: &str, deadline: &str) {
+            en: format!("Not delivered: {events}, kept until {deadline}."),
+            es: format!("Sin entregar: {events}. Los conservamos hasta el {deadline}."),
+        }
         event_is_held {
             en: "The webhook is set to keep an event whose last attempt fails, so that event is still first in line.",
             es: "El webhook está configurado para conservar el evento cuyo último intento falla, así que ese evento \
@@ -180,6 +185,7 @@ texts! {
             en: "Kept in order for up to {kept_for}, as long as there is room.",
             es: "Se conservan en orden hasta {kept_for}, mientras haya espacio.",
         }
+        waiting_age_note { en: "Kept in order for up to {kept_for}.", es: "Se conservan en orden hasta {kept_for}." }
         dropped { en: "Dropped", es: "Descartados" }
         dropped_note {
             en: "You can resend all until {dropped_expire}, when the oldest expires.",
@@ -301,6 +307,7 @@ texts! {
             en: "You can include dropped events that fit into the queue.",
             es: "Puedes incluir los eventos descartados que quepan en la cola.",
         }
+        with_all_dropped { en: "You can include dropped events.", es: "Puedes incluir los eventos descartados." }
         or_skip {
             en: "If your server can never accept the first event, skip that event before you enable the webhook.",
             es: "Si tu servidor nunca va a aceptar el primer evento, omítelo antes de habilitar el webhook.",

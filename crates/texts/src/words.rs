@@ -17,16 +17,20 @@ pub fn sentence_case(text: &str) -> String {
     format!("{first}{}{end}", letters.as_str())
 }
 
-/// A duration in its largest whole unit, such as `30 min`. The symbols are the same in all languages. Days begin at four:
-/// people say 72 hours.
+/// A duration in its largest whole unit, such as `30 min`. The symbols are the same in all languages.
 pub fn short_duration(duration: Duration) -> String {
     match in_whole_unit(duration, TimeUnit::Hour) {
-        (hours, TimeUnit::Hour) if hours.is_multiple_of(24) && hours >= 4 * 24 => format!("{} d", hours / 24),
+        (hours, TimeUnit::Hour) if are_days(hours) => format!("{} d", hours / 24),
         (count, TimeUnit::Hour) => format!("{count} h"),
         (count, TimeUnit::Minute) => format!("{count} min"),
         (count, TimeUnit::Second) => format!("{count} s"),
         (count, TimeUnit::Millisecond) => format!("{count} ms"),
     }
+}
+
+/// Whether so many hours are written as days. Days begin at four: people say 72 hours.
+pub fn are_days(hours: u64) -> bool {
+    hours.is_multiple_of(24) && hours >= 4 * 24
 }
 
 /// The names of plans, separated by commas. An operator's own plans have no translation.

@@ -97,7 +97,8 @@ impl Archived {
 
     async fn with_policy(kind: StoreKind, policy: Policy) -> Self {
         let limits = Limits { log_attempts: 3, log_events: 4, log_payloads: 2, ..policy.limits };
-        let policy = Policy { archive: Some(ArchivePolicy::default()), limits, ..policy };
+        let archive = Some(ArchivePolicy { extends_dropped_retention: false, ..ArchivePolicy::default() });
+        let policy = Policy { archive, limits, ..policy };
         let mut service = Service::with_policy(kind, policy).await;
         service.store.heartbeat(None).await.unwrap();
         let (objects, way) = (Arc::new(InMemory::new()), Arc::default());

@@ -13,6 +13,8 @@ promises! {
     counts_lists_and_states_include_the_events_in_the_archive,
     a_single_resend_is_refused_and_the_pages_say_so_beforehand,
     a_handover_finds_its_event_in_the_archive,
+    discarded_events_are_known_as_such_wherever_they_waited,
+    the_queue_has_its_first_page_without_the_storage,
     a_retention_that_would_delete_waiting_events_is_refused_until_they_are_discarded,
     the_owner_is_reminded_and_warned_of_the_age_but_not_of_a_full_queue,
 }
@@ -78,6 +80,30 @@ async fn a_handover_finds_its_event_in_the_archive(kind: StoreKind) {
     let enabled = it.post(&format!("{endpoint}/enable"), r#"{"after": "e-49"}"#).await;
     assert_eq!(enabled.status, 200, "{enabled:?}");
     assert_eq!(backlog(&it, &endpoint).await, json!([30, 30]));
+}
+
+async fn discarded_events_are_known_as_such_wherever_they_waited(kind: StoreKind) {
+    let (it, endpoint) = spilled(kind).await;
+    it.post(&format!("{endpoint}/disable"), "").await;
+    it.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await;
+    it.after(SECOND).await;
+    let sequence = it.all(&format!("{endpoint}/sequence?after=1&limit=7")).await;
+    assert_eq!(Vec::from_iter(sequence.iter().map(|it| &it["reason"])), ["discarded"; 80]);
+    assert_eq!(it.get(&format!("{endpoint}/events/e-70")).await.body["reason"], "discarded");
+    for (mut filter, matched) in [(json!({"exclude_discarded": true}), 1), (json!({"reason": "discarded"}), 80)] {
+        filter["since"] = json!("2020-01-01");
+        let request = json!({"archive": true, "dry_run": true, "filter": filter});
+        let counted = it.post(&format!("{endpoint}/replay"), &request.to_string()).await;
+        assert_eq!(counted.body["matched"], matched, "{counted:?}");
+    }
+}
+
+async fn the_queue_has_its_first_page_without_the_storage(kind: StoreKind) {
+    let (mut it, endpoint) = spilled(kind).await;
+    it.restart().await;
+    it.set_away(true);
+    let text = page(&it, &format!("{endpoint}/queue")).await;
+    assert!(text.contains("/events/e-10\"") && text.contains("We cannot read all of them"), "{text}");
 }
 
 async fn a_retention_that_would_delete_waiting_events_is_refused_until_they_are_discarded(kind: StoreKind) {

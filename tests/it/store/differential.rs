@@ -230,6 +230,7 @@ const SPILL_RESULTS: &[&str] = &[
     "absent: 2",
     "shrunk 2",
     "is_spilled: true",
+    "[DiscardedSpill {",
     "cause: Some(Aging)",
 ];
 

@@ -8,9 +8,11 @@ use recadero_core::memory_pressure::borrowing::BORROW_FACTOR;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::format::FORMAT_REPORTS;
 use recadero_core::store::hand_over::hand_over;
 use recadero_core::store::history::EventState;
-use recadero_core::store::records::{Endpoint, StatusChange};
+use recadero_core::store::journal::spill::BacklogRules;
+use recadero_core::store::records::{Endpoint, Retention, StatusChange};
 use recadero_core::store::restore::{Restored, count_restorable, restore};
 use recadero_core::store::scans::{Discard, Enabling, Lookup};
 
@@ -164,6 +166,14 @@ impl Service {
             return Err(enabled_already());
         }
         Ok(removed)
+    }
+
+    /// The rules for the backlog of an endpoint that may not exist yet.
+    pub fn backlog_rules(&self, retention: Retention, is_chat: bool) -> BacklogRules {
+        if self.store.format() < FORMAT_REPORTS {
+            return BacklogRules::without_archive(&self.policy.limits);
+        }
+        BacklogRules::of(&self.policy, retention, is_chat)
     }
 
     /// Returns how many dropped events [`Backlog::All`] would restore.

@@ -58,7 +58,12 @@ impl Service {
         }
         if after.is_none() && events.len() < limit {
             let last_seq = events.last().map_or(seq, |last| last.seq);
-            events.extend(self.spilled_events(at, endpoint, last_seq, limit - events.len()).await?);
+            match self.spilled_events(at, endpoint, last_seq, limit - events.len()).await {
+                Ok(spilled) => events.extend(spilled),
+                // The first page also shows the count and the retries. The archive has told the operator.
+                Err(_) if seq == 0 => {}
+                Err(problem) => return Err(problem),
+            }
         }
         events.truncate(limit);
         Ok(events)

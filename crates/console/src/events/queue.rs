@@ -13,6 +13,7 @@ use recadero_api::{Problem, Service};
 use recadero_core::ids::EventId;
 use recadero_core::store::history::PastEvent;
 use recadero_core::store::records::Endpoint;
+use recadero_core::store::seek::Seek;
 
 use super::attempt_summary::path_segment;
 use super::contacts;
@@ -43,6 +44,8 @@ struct Queue {
     held: Option<Text>,
     retries: Retries,
     has_several_lanes: bool,
+    /// Whether the list ends before events that wait in the archive.
+    lacks_archived: bool,
     /// How many events there are.
     count: String,
     rows: Vec<Row>,
@@ -80,6 +83,10 @@ async fn queue(
     let href = |cursor: &str| format!("{}/queue?{}", tab.path, url_query([("cursor", cursor)]));
     let seek = list_page::seek(&params, |text| text.parse().ok())?;
     let events = service.waiting_events(&at, &endpoint, &seek, PAGE_ROWS + 1).await?;
+    let cursor = endpoint.spill.filter(|spill| spill.events > 0).map(|spill| spill.cursor);
+    let lacks_archived = matches!(seek, Seek::First)
+        && events.len() <= PAGE_ROWS
+        && cursor.is_some_and(|cursor| events.iter().all(|event| event.seq <= cursor));
     let Some(list) = ListPage::new(&seek, events, PAGE_ROWS, |event| event.seq.to_string()) else {
         return Ok(page.context.redirect_back(&href("")));
     };
@@ -108,6 +115,7 @@ async fn queue(
         tab,
         held: held(texts, &endpoint),
         retries: retries(&service, texts, &at.workspace, &endpoint).await?,
+        lacks_archived,
         has_several_lanes: endpoint.config.lanes > 1,
         count: (texts.queue.queued)(endpoint.backlog_events),
         rows: list.rows.into_iter().map(row).collect(),

@@ -28,7 +28,6 @@ use recadero_core::routing::conditions::Conditions;
 use recadero_core::settings::body_format::BodyFormat;
 use recadero_core::settings::subscription::ALL_EVENTS;
 use recadero_core::settings::success::SuccessRule;
-use recadero_core::store::journal::spill::BacklogRules;
 use recadero_core::store::records::{Config, Endpoint};
 use recadero_core::webhook::custom_headers::CUSTOM_HEADERS_MAX;
 use uuid::Uuid;
@@ -490,8 +489,7 @@ async fn show_form(
     };
     let success_hint = (texts.endpoint_form.success_hint)(&(texts.settings.statuses)(service.policy.success));
     let retention = page.workspace.as_ref().map(|workspace| workspace.retention).unwrap_or_default();
-    let backlog =
-        BacklogRules::of(&service.policy, retention, fields.chat.format.is_some_and(|format| format.is_chat()));
+    let backlog = service.backlog_rules(retention, fields.chat.format.is_some_and(|format| format.is_chat()));
     let form = Form {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(title)]),
         texts,

@@ -18,6 +18,8 @@ pub struct Loss {
     pub events: u64,
     /// How many of them are resent copies.
     pub copies: u64,
+    /// How many of them waited only in the archive, and were lost there.
+    pub unarchived: u64,
     /// None of them was received earlier. It is 0 if one was a copy, which does not have its original's time.
     pub since_ms: u64,
     /// When the last of them was lost.
@@ -52,11 +54,21 @@ impl Loss {
         let last_seq = event.last_seq;
         let Some(loss) = previous.filter(goes_on) else {
             let copies = event.is_copy.into();
-            return Self { events: 1, copies, since_ms, last_ms: now_ms, last_seq, epoch, is_told: false };
+            return Self {
+                events: 1,
+                copies,
+                unarchived: 0,
+                since_ms,
+                last_ms: now_ms,
+                last_seq,
+                epoch,
+                is_told: false,
+            };
         };
         Self {
             events: loss.events + 1,
             copies: loss.copies + u64::from(event.is_copy),
+            unarchived: loss.unarchived,
             since_ms: loss.since_ms.min(since_ms),
             last_ms: now_ms,
             last_seq,

@@ -17,7 +17,16 @@ use crate::lost::{self, Payloads};
 
 /// Seven events that were received from 200 on, and lost until 300.
 fn lost(payloads: Payloads) -> Lost {
-    let loss = Loss { events: 7, copies: 0, since_ms: 200, last_ms: 300, last_seq: 9, epoch: 1, is_told: false };
+    let loss = Loss {
+        events: 7,
+        copies: 0,
+        unarchived: 0,
+        since_ms: 200,
+        last_ms: 300,
+        last_seq: 9,
+        epoch: 1,
+        is_told: false,
+    };
     lost::of(loss, 0, payloads)
 }
 

@@ -109,7 +109,7 @@ impl MaintenanceStore for MemoryStore {
         let endpoint = endpoint.filter(|(it, operation)| {
             it.is_inactive() || it.is_behind_or_postponed(operation.policy, operation.now_ms)
         });
-        Ok(endpoint.map(|(endpoint, operation)| evict_under_pressure(endpoint, bytes, operation)).unwrap_or_default())
+        Ok(endpoint.map(|(endpoint, operation)| evict_as_last_resort(endpoint, bytes, operation)).unwrap_or_default())
     }
 
     async fn may_borrow(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
@@ -288,6 +288,15 @@ fn delete_ended_lanes(endpoint: &mut EndpointState, now_ms: u64, policy: &Policy
         list.delivered_seq = deleted_lanes.map(|lane| lane.delivered_seq).fold(list.delivered_seq, u64::max);
     }
     endpoint.lanes.retain(|id, _| !deleted.contains(&id.generation));
+}
+
+fn evict_as_last_resort(endpoint: &mut EndpointState, bytes: u64, operation: Operation<'_>) -> Evicted {
+    // The feed would refill the lanes of one that sends, so it would lose its whole backlog.
+    if endpoint.spills() && endpoint.may_send() {
+        evict(endpoint, bytes, operation, EndpointState::delete_oldest_dropped)
+    } else {
+        evict(endpoint, bytes, operation, EndpointState::delete_oldest)
+    }
 }
 
 fn evict_under_pressure(endpoint: &mut EndpointState, bytes: u64, operation: Operation<'_>) -> Evicted {

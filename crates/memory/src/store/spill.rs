@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::store::Result;
-use recadero_core::store::journal::spill::{Refill, Refilled, Shrink, SpillState, SpillStore};
+use recadero_core::store::journal::spill::{DiscardedSpill, Refill, Refilled, Shrink, SpillState, SpillStore};
 
 use super::MemoryStore;
 
@@ -35,6 +35,14 @@ impl SpillStore for MemoryStore {
             rules: endpoint.rules,
             deletes_payloads: record.is_some_and(|record| record.retention.deletes_payloads),
         }))
+    }
+
+    async fn discarded_spills(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<DiscardedSpill>> {
+        Ok(self
+            .lock()
+            .endpoint(workspace, endpoint)
+            .map(|endpoint| endpoint.discarded_spills.clone())
+            .unwrap_or_default())
     }
 
     async fn refill(

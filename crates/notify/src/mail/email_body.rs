@@ -180,7 +180,8 @@ impl View {
             url: endpoint.map_or_else(|| format!("{} ({})", notice.endpoint, texts.deleted), url),
             description: endpoint.map(description).unwrap_or_default(),
             figures: endpoint.map_or_else(Vec::new, |endpoint| {
-                let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, texts.waiting_note)];
+                let note = if endpoint.spills() { texts.waiting_age_note } else { texts.waiting_note };
+                let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, note)];
                 if occasion.looks_ahead() {
                     return figures;
                 }
@@ -313,7 +314,8 @@ fn stake(locale: Locale, occasion: Occasion, endpoint: &Endpoint, report: &Repor
     }
     let mut sentences = Vec::new();
     if let Some(deadline_ms) = deadlines.into_iter().min() {
-        sentences.push((texts.at_stake)(&locale.events(events), &locale.date_and_time(deadline_ms)));
+        let at_stake = if endpoint.spills() { texts.at_stake_until } else { texts.at_stake };
+        sentences.push(at_stake(&locale.events(events), &locale.date_and_time(deadline_ms)));
     }
     if !occasion.looks_ahead() && lost.events > 0 {
         let label = if lost.is_archived { texts.lost } else { texts.gone };

@@ -172,7 +172,7 @@ impl<'a> WhatToDo<'a> {
             }
         }
         if self.report.missing.dropped > 0 {
-            say(texts.with_dropped);
+            say(if self.endpoint.spills() { texts.with_all_dropped } else { texts.with_dropped });
         }
         if self.occasion != Occasion::Manual {
             say(if self.endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.until_enabled });

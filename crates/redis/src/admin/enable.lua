@@ -78,8 +78,12 @@ local dropped, left = 0, nil
 if discard then
   dropped, left = discard_some()
   -- In each step, because a shrink can have taken events out of the lanes since the last one.
+  local cursor = Spill.cursor(endpoint)
   local spilled = Spill.advance(endpoint, discard.last_seq)
-  if spilled > 0 then Outbox.count_drops(endpoint, 'discarded', spilled) end
+  if spilled > 0 then
+    Outbox.count_drops(endpoint, 'discarded', spilled)
+    Spill.record_discard(endpoint, cursor)
+  end
   dropped = dropped + spilled
 end
 if left then

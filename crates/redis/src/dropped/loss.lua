@@ -27,6 +27,7 @@ local function count_gone(endpoint, event, has_expired, count)
   local goes_on = event.seq <= loss.last_seq or loss.epoch == epoch and now < loss.last_ms + LOSS_PAUSE_MS
   if loss.events == 0 or not goes_on then
     loss.events, loss.copies, loss.since_ms, loss.epoch, loss.is_told = 0, 0, since_ms, epoch, 0
+    loss.unarchived = 0
   end
   loss.events, loss.since_ms, loss.last_ms = loss.events + count, math.min(loss.since_ms, since_ms), now
   loss.last_seq = endpoint.last_seq

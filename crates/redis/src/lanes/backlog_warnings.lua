@@ -6,6 +6,8 @@
 function DropWarnings.warn_of_age(endpoint, events, oldest_ms)
   local list = DroppedList.of(endpoint)
   local age_ms = now - math.max(oldest_ms, list.restored_ms)
+  -- A restoration does not make the archive keep anything longer.
+  if Spill.events(endpoint) > 0 then age_ms = math.max(age_ms, now - Spill.since_ms(endpoint)) end
   local function is_allowed(last_ms) return last_ms == 0 or math.abs(now - last_ms) >= REMINDER_INTERVAL_MS end
   if age_ms >= DropWarnings.warning_age_ms(Spill.rules(endpoint).age_ms) then
     if not is_allowed(list.aging_warned_ms) then return end

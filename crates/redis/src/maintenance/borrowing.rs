@@ -108,7 +108,7 @@ impl RedisStore {
         let Borrower { workspace, endpoint, .. } = borrower;
         let (used, _) = self.memory_at(self.partition(workspace)).await?;
         let bytes = bytes.min(borrower.bytes_for(used.saturating_sub(used_min)));
-        let evict = Evict { limit: DROPS_PER_STEP, bytes, is_behind: false, only_borrowed: true };
+        let evict = Evict { limit: DROPS_PER_STEP, bytes, is_behind: false, is_critical: false, only_borrowed: true };
         Ok(self.run_eviction(workspace, endpoint, &evict).await?.unwrap_or_default())
     }
 }

@@ -15,8 +15,8 @@ local gone_before, bytes_before = list.gone, stored_bytes(endpoint, limited)
 local bytes_max = bytes_before - args.bytes
 if args.only_borrowed then
   if Spill.begin_if_large(endpoint, limited) then return trim_reply{} end
-elseif Spill.protects(endpoint) then
-  if not Spill.has_many_dropped(list) then return trim_reply{} end
+elseif Spill.protects(endpoint) and (may_send(endpoint) or not args.is_critical) then
+  if not args.is_critical and not Spill.has_many_dropped(list) then return trim_reply{} end
   bytes_max = math.max(bytes_max, bytes_before - list.bytes)
 end
 endpoint.is_evicted = true

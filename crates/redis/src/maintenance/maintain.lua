@@ -177,7 +177,7 @@ function Maintain.visit(endpoint)
   if is_move_due then plan(endpoint, now) end
   return visited_reply{
     is_move_due = is_move_due, events = in_lanes, bytes = bytes,
-    may_begin_spill = in_lanes > 0 and endpoint.spilled_from == 0 and Spill.rules(endpoint).may_spill,
+    may_begin_spill = in_lanes > 1 and endpoint.spilled_from == 0 and Spill.rules(endpoint).may_spill,
     has_stalled_discard = discard and math.abs(now - discard.step_ms) >= DISCARD_STALLED_MS,
     oldest_ms = oldest_ms, may_send = may_send(endpoint), is_paced = paced, is_warned = is_warned, is_late = endpoint.is_late,
     is_inactive = is_inactive(endpoint), stored_bytes = bytes + DroppedList.of(endpoint).bytes,

@@ -118,7 +118,7 @@ fn answered<T>(results: Vec<Result<T>>) -> Result<Vec<T>> {
 
 impl From<FootprintReply> for Footprint {
     fn from(reply: FootprintReply) -> Self {
-        let behind = if reply.is_behind_or_postponed() { reply.unleased } else { 0 };
+        let behind = if reply.is_behind_or_postponed() { reply.unleased } else { reply.last_resort };
         let FootprintReply { waiting, dropped, history, spare_deliveries, spare_failures, evictable, .. } = reply;
         Self { waiting, dropped, history, ids: 0, spare_deliveries, spare_failures, evictable, behind }
     }

@@ -80,6 +80,8 @@ declare_scripts! {
         bytes: u64,
         /// Whether the endpoint was just found to be behind. Otherwise it must be inactive.
         is_behind: bool,
+        /// Whether the intake is about to stop.
+        is_critical: bool,
         /// Whether only events beyond the plain limits go. The state of the endpoint does not matter then.
         only_borrowed: bool,
     } -> OnLanes<TrimReply>;
@@ -199,6 +201,8 @@ replies! {
         evictable: u64,
         /// What an eviction could free if the endpoint is behind, and what shows whether it is.
         unleased: u64,
+        /// What an inactive endpoint that spills loses only when the intake is about to stop.
+        last_resort: u64,
         backlog: Option<BacklogReply>,
     }
 

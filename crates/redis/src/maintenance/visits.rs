@@ -196,9 +196,10 @@ impl RedisStore {
                 }
                 let age_ms = if state.oldest_ms > 0 { reply.now_ms.saturating_sub(state.oldest_ms) } else { 0 };
                 let in_lanes = Window { events: state.events, bytes: state.bytes };
-                if state.may_begin_spill && in_lanes.exceeds(Window::reserve(&self.policy.limits)) {
+                if state.may_begin_spill {
+                    let exceeds_reserve = in_lanes.exceeds(Window::reserve(&self.policy.limits));
                     let (workspace, endpoint) = path.clone();
-                    last.spillable.push(Spillable { workspace, endpoint, age_ms, may_send });
+                    last.spillable.push(Spillable { workspace, endpoint, age_ms, may_send, exceeds_reserve });
                 }
                 last.oldest_ms = last.oldest_ms.max(age_ms);
                 if may_send {

@@ -83,12 +83,17 @@ function Footprint.of(endpoint)
   local recent, spare_recent = Footprint.rows_bytes(endpoint.log, ROW_BYTES, ROWS_FLOOR)
   local failures, spare_failures = Footprint.rows_bytes(endpoint.log_failures, ROW_BYTES, ROWS_FLOOR)
   local drops, spare_drops = Footprint.rows_bytes(endpoint.drops, ENTRY_BYTES, ROWS_FLOOR)
+  local last_resort = 0
   if inactive and Spill.protects(endpoint) then
+    if policy.evict_behind == 1 and not Spill.has_many_dropped(DroppedList.of(endpoint)) then
+      last_resort = dropped + (may_send(endpoint) and 0 or unleased)
+    end
     inactive, unleased = Spill.has_many_dropped(DroppedList.of(endpoint)), 0
   end
   return footprint_reply{
     waiting = waiting, dropped = dropped, history = payloads + summaries + recent + failures + drops,
     spare_deliveries = payloads + summaries + spare_recent, spare_failures = spare_failures + spare_drops,
     evictable = inactive and unleased + dropped or 0, unleased = unleased + dropped, backlog = backlog,
+    last_resort = last_resort,
   }
 end

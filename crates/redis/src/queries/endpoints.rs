@@ -159,7 +159,8 @@ fn read_endpoint(rows: &LogRows<'_>, reply: &EndpointReply, is_paused: bool, pol
                 has_dropped: record.has_dropped == 1,
             })
             .unwrap_or_default(),
-        loss: loss.map(|LossRecord { events, since_ms, last_ms, epoch, is_told, copies, last_seq }| Loss {
+        loss: loss.map(|LossRecord { events, since_ms, last_ms, epoch, is_told, copies, last_seq, unarchived }| Loss {
+            unarchived,
             events,
             copies,
             since_ms,

@@ -198,6 +198,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("REMINDER_INTERVAL_MS", REMINDER_INTERVAL_MS.to_string()),
         ("SPILL_STEP_EVENTS", spill::STEP.events.to_string()),
         ("SPILL_STEP_BYTES", spill::STEP.bytes.to_string()),
+        ("SPILL_DISCARDS_MAX", spill::DISCARDS_MAX.to_string()),
         ("ERASURES_BYTES_MAX", ERASURES_BYTES_MAX.to_string()),
         ("ERASURES_REFUSED_MS_MAX", ERASURES_REFUSED_MS_MAX.to_string()),
         ("POSITIONS_PER_MS", POSITIONS_PER_MS.to_string()),

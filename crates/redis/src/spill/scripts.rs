@@ -14,6 +14,8 @@ declare_scripts! {
     /// Returns `None` unless the endpoint spills.
     ReadSpill = "spill_state" {} -> Option<SpillStateReply>;
 
+    ReadDiscardedSpills = "discarded_spills" {} -> Vec<DiscardedSpillReply>;
+
     /// Returns `None` if the request is refused.
     RefillLanes = "refill" {
         after: u64,
@@ -71,6 +73,12 @@ replies! {
         bytes: u64,
         may_send: bool,
         deletes_payloads: bool,
+    }
+
+    struct DiscardedSpillReply {
+        after: u64,
+        last_seq: u64,
+        at_ms: u64,
     }
 
     struct RefillReply {

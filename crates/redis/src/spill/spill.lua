@@ -7,9 +7,11 @@
 -- spilled_newest_ms   when the last of the spilled events was received
 -- spilled_jumps       `<from> <to>,` for each time that the numbers have jumped above the cursor. No event has those behind `from`
 --                     and up to `to`.
+--
+-- The field `spilled_discards` outlasts a spill. It has `<cursor before> <cursor afterwards> <time>,` for each of the last discards.
 --@include scripts/frame
 --@records retention
---@constants SPILL_STEP_EVENTS SPILL_STEP_BYTES
+--@constants SPILL_STEP_EVENTS SPILL_STEP_BYTES SPILL_DISCARDS_MAX
 local Spill = {}
 
 -- Returns the fields of `BacklogRules`, with the times in ms, and whether the workspace deletes payloads.
@@ -106,6 +108,14 @@ function Spill.advance(endpoint, seq)
     redis.pcall('SREM', endpoint.workspace.partition.spilled, endpoint_path(endpoint))
   end
   return passed
+end
+
+-- Remembers that the cursor has left this place by a discard.
+function Spill.record_discard(endpoint, cursor_before)
+  local discards = {}
+  for discard in string.gmatch(call('HGET', endpoint.key, 'spilled_discards') or '', '[^,]+,') do table.insert(discards, discard) end
+  table.insert(discards, decimal(cursor_before) .. ' ' .. decimal(Spill.cursor(endpoint)) .. ' ' .. now_text .. ',')
+  call('HSET', endpoint.key, 'spilled_discards', table.concat(discards, '', math.max(1, #discards - SPILL_DISCARDS_MAX + 1)))
 end
 
 -- Sets the endpoint's last number after lost writes. The caller saves the endpoint.

@@ -25,6 +25,10 @@ texts! {
             en: "No events are sent while the webhook is disabled.",
             es: "No se envían eventos mientras el webhook está deshabilitado.",
         }
+        lacks_archived {
+            en: "We cannot read all of them at the moment, so they may be late.",
+            es: "Ahora no podemos leerlos todos, así que pueden retrasarse.",
+        }
         resend_must_wait {
             en: "This webhook has a long queue. You can resend single events when it has caught up. A resend of several waits \
                  until then.",

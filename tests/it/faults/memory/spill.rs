@@ -306,3 +306,46 @@ async fn the_memory_of_a_crowd_of_disabled_endpoints_levels_off_and_a_neighbour_
     let per_endpoint = |bytes: u64| (bytes / crowd as u64 / 1_000).into();
     report(&[("kB of an endpoint on day 10", per_endpoint(used[0])), ("kB on day 30", per_endpoint(used[2]))]);
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn many_small_backlogs_leave_redis_and_one_that_cannot_is_evicted_before_the_intake_stops() {
+    let site = Site::start(Options { maxmemory: Some(12 << 20), ..Options::default() }, &[]).await;
+    let body = json!({"text": incompressible(8_000)}).to_string();
+    let publish = async |workspace: &str, count: usize| {
+        let ids = Vec::from_iter((0..count).map(|number| format!("e{number}")));
+        site.publisher.events(ids.iter().map(|id| ("message.sent", workspace, &**id, body.as_bytes()))).await;
+    };
+    let mut paths = Vec::new();
+    for number in 0..20 {
+        paths.push(site.connect(&format!("c{number}")).await);
+        site.process.api("POST", &format!("{}/disable", paths[number]), None).await;
+    }
+    for number in 0..20 {
+        publish(&format!("c{number}"), 120).await;
+    }
+    site.publish("w", 0..1).await;
+    site.receiver.wait_for(1, 3 * TIMEOUT).await;
+    for path in &paths {
+        until("all events wait", TIMEOUT, async || {
+            site.process.api("GET", path, None).await.1["backlog"]["events"] == 120
+        })
+        .await;
+    }
+
+    // No shrink passes a resent copy.
+    site.redis.cli(&["CONFIG", "SET", "maxmemory", "64mb"]).await;
+    let stuck = site.connect("stuck").await;
+    site.publish("stuck", 0..1).await;
+    site.receiver.wait_for(2, TIMEOUT).await;
+    site.process.api("POST", &format!("{stuck}/disable"), None).await;
+    publish("stuck", 2_000).await;
+    let waiting = async || site.process.api("GET", &stuck, None).await.1["backlog"]["events"].as_u64().unwrap();
+    until("its events wait", TIMEOUT, async || waiting().await == 2_000).await;
+    assert_eq!(site.process.api("POST", &format!("{stuck}/events/0/resend"), None).await.0, 200);
+    site.until_filed().await;
+    site.redis.cli(&["CONFIG", "SET", "maxmemory", "12mb"]).await;
+    site.publish("w", 1..2).await;
+    site.receiver.wait_for(3, 2 * TIMEOUT).await;
+    assert!(waiting().await < 2_000);
+}

@@ -160,7 +160,9 @@ async fn a_slow_storage_holds_up_an_import_that_would_fill_the_memory_and_loses_
 #[tokio::test(start_paused = true)]
 async fn a_full_store_writes_no_early_file_while_loans_can_pay() {
     for (events_max, early_files) in [(100, 0), (100_000, 1)] {
-        let mut policy = Policy { backlog_borrow: true, memory_max: Some(1 << 20), ..with_archive() };
+        let borrowing = ArchivePolicy { holds_backlogs: false, ..ArchivePolicy::default() };
+        let mut policy =
+            Policy { backlog_borrow: true, memory_max: Some(1 << 20), archive: Some(borrowing), ..Policy::default() };
         policy.limits.backlog_events = events_max;
         let time = ManualClock::default();
         let clock = Clock::new(time.clone());

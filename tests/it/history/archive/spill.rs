@@ -10,9 +10,11 @@ use object_store::memory::InMemory;
 use recadero_archive::{Archive, Storage};
 use recadero_core::ids::ContactHash;
 use recadero_core::process::clock::Clock;
+use recadero_core::reporting::notice::WarningCause;
 use recadero_core::settings::policy::{ArchivePolicy, Policy};
 use recadero_core::store::journal::Erased;
 use recadero_core::store::records::Config;
+use recadero_core::store::restore::restore;
 use recadero_core::store::{AdminStore, AppendStore, QueryStore};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -196,7 +198,8 @@ async fn the_events_of_a_cut_journal_are_counted_as_lost_and_the_others_arrive(o
     it.publish(110..120).await;
     let _feed = it.feed();
     assert_eq!(it.drain().await, Vec::from_iter((0..80).chain(110..120)));
-    assert_eq!(it.lost().await, 30);
+    let lost = it.fixture.report("ep_a").await.missing.lost.unwrap();
+    assert_eq!((lost.loss.events, lost.is_archived), (30, false));
 }
 
 async fn events_wait_for_a_storage_that_is_away(open: &Open) {
@@ -232,6 +235,22 @@ async fn events_that_the_archive_has_expired_are_counted_and_later_ones_arrive(o
     assert_eq!(it.lost().await, 80 - in_lanes);
 }
 
+async fn a_restoration_delays_neither_the_warning_nor_the_count_of_what_expires_in_the_archive(open: &Open) {
+    let it = Spilling::open(open).await;
+    it.fixture.fail_times("ep_a", 1).await;
+    it.fixture.disable("ep_a").await;
+    it.file(0..100).await;
+    it.fixture.advance(20 * DAY);
+    assert_eq!(restore(&*it.fixture.store, &ws("w"), &ep("ep_a"), MINUTE).await.unwrap().events, 1);
+    it.fixture.advance(9 * DAY + MINUTE);
+    it.fixture.run_maintenance().await;
+    assert!(it.fixture.notices().await.iter().any(|it| it.notice.cause == Some(WarningCause::Aging)));
+    it.fixture.advance(DAY);
+    let (in_lanes, _feed) = (it.in_lanes().await, it.feed());
+    until("they count as lost", TIMEOUT, async || it.lost().await == 101 - in_lanes).await;
+    assert_eq!(it.fixture.endpoint("ep_a").await.backlog_events, in_lanes);
+}
+
 macro_rules! on_both_stores {
     ($($test:ident),+ $(,)?) => {
         mod on_memory {
@@ -260,6 +279,7 @@ on_both_stores!(
     events_wait_for_a_storage_that_is_away,
     events_in_the_journal_need_no_storage,
     events_that_the_archive_has_expired_are_counted_and_later_ones_arrive,
+    a_restoration_delays_neither_the_warning_nor_the_count_of_what_expires_in_the_archive,
 );
 
 #[tokio::test(start_paused = true)]

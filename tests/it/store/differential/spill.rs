@@ -70,7 +70,8 @@ pub async fn apply(store: &dyn Store, workspace: &WorkspaceId, endpoint: &Endpoi
     };
     let mut spilled = store.spilled(&[Partition::of(workspace, PARTITIONS)]).await.expect("spilled");
     spilled.sort();
-    format!("{state:?} {result} {spilled:?} {:?}", store.endpoint(workspace, endpoint).await)
+    let discarded = store.discarded_spills(workspace, endpoint).await.expect("discarded_spills");
+    format!("{state:?} {result} {spilled:?} {discarded:?} {:?}", store.endpoint(workspace, endpoint).await)
 }
 
 fn event(number: u64, (contact, bytes): (u64, usize), at_ms: u64) -> QueuedEvent {

@@ -321,6 +321,7 @@ impl Given {
         let loss = Loss {
             events,
             copies: 0,
+            unarchived: 0,
             since_ms: NOW - HOUR,
             last_ms: NOW - MINUTE,
             last_seq: 9,

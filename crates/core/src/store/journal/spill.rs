@@ -11,7 +11,8 @@
 //! 4. What cannot be read proves no loss. The feed waits, at most until the events expire.
 //! 5. No endpoint waits for another's reads.
 //!
-//! Limits and memory pressure take no waiting event from an endpoint that spills or may spill.
+//! Limits take no waiting event from an endpoint that spills or may spill. Memory pressure does only if it may not send, and
+//! the intake is about to stop. Those events are what no shrink could take, such as the ones in front of a resent copy.
 //!
 //! Rejected:
 //!
@@ -44,6 +45,9 @@ const SENDING_MEMORY_PERCENT: u64 = 2;
 /// The number of events that a shrink removes at most.
 pub const SHRINK_EVENTS_MAX: usize = 1_000;
 
+/// The number of discards that an endpoint remembers.
+pub const DISCARDS_MAX: usize = 20;
+
 /// The backlog of an endpoint that may not send spills at this age. Until then, most outages end without the archive.
 const IDLE_AFTER_MS: u64 = 72 * HOUR_MS;
 
@@ -61,6 +65,9 @@ pub trait SpillStore: Send + Sync {
 
     /// Returns `None` unless the endpoint spills.
     async fn spill_state(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<SpillState>>;
+
+    /// Returns the last [`DISCARDS_MAX`] discards of spilled events. The archive has no record of these.
+    async fn discarded_spills(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<DiscardedSpill>>;
 
     /// Appends spilled events to the newest lanes, and advances the cursor. Returns `None` if the request is refused.
     async fn refill(&self, workspace: &WorkspaceId, endpoint: &EndpointId, refill: &Refill)
@@ -82,12 +89,16 @@ pub struct BacklogRules {
 }
 
 impl BacklogRules {
+    pub fn without_archive(limits: &Limits) -> Self {
+        Self { age: limits.backlog_age, dropped_retention: limits.dropped_retention, may_spill: false }
+    }
+
     /// The rules in a workspace with this retention. Nobody wants messages of weeks ago in a chat.
     pub fn of(policy: &Policy, retention: Retention, is_chat: bool) -> Self {
         let Limits { backlog_age: age, dropped_retention, .. } = policy.limits;
         let archive = policy.archive.filter(|archive| archive.holds_backlogs);
         let Some((archive, kept)) = archive.zip(retention.archived_for(policy)) else {
-            return Self { age, dropped_retention, may_spill: false };
+            return Self::without_archive(&policy.limits);
         };
         let extended = |limit: Duration, extends: bool| if extends && !is_chat { limit.max(kept) } else { limit };
         Self {
@@ -108,6 +119,13 @@ pub struct Spill {
     pub until: u64,
     /// None of them was received earlier, unless the clock has stepped back. In Unix milliseconds.
     pub since_ms: u64,
+}
+
+/// Spilled events that their owner has discarded.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DiscardedSpill {
+    pub numbers: Range<u64>,
+    pub at_ms: u64,
 }
 
 /// What the feed needs to know of an endpoint.
@@ -131,6 +149,9 @@ pub struct Window {
 
 impl Window {
     pub const EMPTY: Self = Self { events: 0, bytes: 0 };
+
+    /// One event of any size.
+    pub const ONE: Self = Self { events: 1, bytes: 1 };
 
     /// What the lanes of an endpoint that spills may have while it sends. `memory_max` is 0 if there is no limit.
     pub fn sending(limits: &Limits, memory_max: u64) -> Self {
@@ -167,7 +188,7 @@ pub fn is_large(in_lanes: Window, limits: &Limits) -> bool {
     in_lanes.events > limits.backlog_events || 2 * in_lanes.bytes > limits.backlog_bytes
 }
 
-/// An endpoint that may spill, does not, and has more than its [reserve](Window::reserve).
+/// An endpoint that may spill, does not, and has several waiting events.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Spillable {
     pub workspace: WorkspaceId,
@@ -175,12 +196,18 @@ pub struct Spillable {
     /// For how long its oldest event has waited.
     pub age_ms: u64,
     pub may_send: bool,
+    /// Whether it has more than its [reserve](Window::reserve).
+    pub exceeds_reserve: bool,
 }
 
 impl Spillable {
     /// Whether it begins to spill although it is within its limits.
     pub fn is_due(&self, is_near_pressure: bool) -> bool {
-        is_near_pressure && self.age_ms >= BURST_MS || !self.may_send && self.age_ms >= IDLE_AFTER_MS
+        if is_near_pressure {
+            self.age_ms >= BURST_MS && (self.exceeds_reserve || !self.may_send)
+        } else {
+            self.age_ms >= IDLE_AFTER_MS && self.exceeds_reserve && !self.may_send
+        }
     }
 }
 

@@ -26,7 +26,12 @@ impl EndpointState {
     fn warn_of_age(&mut self, operation: &mut Operation<'_>) {
         let Some(oldest_ms) = self.oldest_ms() else { return };
         let now_ms = operation.now_ms;
-        let age_ms = now_ms.saturating_sub(oldest_ms.max(self.dropped_list.restored_ms));
+        let mut since_ms = oldest_ms.max(self.dropped_list.restored_ms);
+        // A restoration does not make the archive keep anything longer.
+        if let Some(spill) = self.spill().filter(|spill| spill.events > 0) {
+            since_ms = since_ms.min(spill.since_ms);
+        }
+        let age_ms = now_ms.saturating_sub(since_ms);
         if let Some(cause) = self.backlog_warnings.warns_of_age(age_ms, self.rules.age, self.disabled.is_some(), now_ms)
         {
             let notice = Notice { count: Some(self.waiting_events()), ..self.warning(cause, now_ms) };

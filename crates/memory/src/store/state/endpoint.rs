@@ -19,7 +19,7 @@ use recadero_core::settings::found_pace::Throttling;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::{EventState, PastDrop, PastEvent};
 use recadero_core::store::journal::Record;
-use recadero_core::store::journal::spill::BacklogRules;
+use recadero_core::store::journal::spill::{BacklogRules, DiscardedSpill};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Disabled, DroppedSummary, Endpoint};
 use recadero_core::store::replays::{Replay, ReplayState};
@@ -61,6 +61,7 @@ pub struct EndpointState {
     /// The total size of their bodies.
     pub backlog_bytes: u64,
     pub spilled: Option<Spilled>,
+    pub discarded_spills: Vec<DiscardedSpill>,
     /// They follow from the configuration and the workspace's retention.
     pub rules: BacklogRules,
     /// When a lane was last postponed, and the number of its head, if the endpoint may lose events meanwhile.
@@ -105,6 +106,7 @@ impl EndpointState {
             backlog_events: 0,
             backlog_bytes: 0,
             spilled: None,
+            discarded_spills: Vec::new(),
             rules,
             postponed: None,
             dropped_list: DroppedList::default(),

@@ -72,6 +72,8 @@ impl EndpointState {
             true => 0,
             false => waiting - leased + dropped,
         };
+        let has_last_resort = policy.evict_behind && self.spills() && self.is_inactive() && !self.has_many_dropped();
+        let last_resort = if self.may_send() { dropped } else { waiting - leased + dropped };
         Footprint {
             waiting,
             dropped,
@@ -80,7 +82,13 @@ impl EndpointState {
             spare_deliveries: payloads + spare(recent) * ROW_BYTES + summaries * SUMMARY_BYTES,
             spare_failures: spare(failures) * ROW_BYTES + spare(drops) * SUMMARY_BYTES,
             evictable: if self.is_inactive() { evictable } else { 0 },
-            behind: if self.is_behind_or_postponed(policy, now_ms) { waiting - leased + dropped } else { 0 },
+            behind: if has_last_resort {
+                last_resort
+            } else if self.is_behind_or_postponed(policy, now_ms) {
+                waiting - leased + dropped
+            } else {
+                0
+            },
         }
     }
 

@@ -3,7 +3,8 @@
 use recadero_core::reporting::notice::{DropReason, NoticeKind};
 use recadero_core::settings::policy::Limits;
 use recadero_core::store::journal::spill::{
-    Absence, Refill, Refilled, SHRINK_EVENTS_MAX, STEP, Shrink, Spill, Spillable, Window, is_large,
+    Absence, DISCARDS_MAX, DiscardedSpill, Refill, Refilled, SHRINK_EVENTS_MAX, STEP, Shrink, Spill, Spillable, Window,
+    is_large,
 };
 
 use super::Operation;
@@ -49,10 +50,14 @@ impl EndpointState {
     }
 
     pub fn spillable(&self, limits: &Limits, age_ms: u64) -> Option<Spillable> {
-        let is_spillable =
-            self.rules.may_spill && self.spilled.is_none() && self.in_lanes().exceeds(Window::reserve(limits));
-        let (workspace, endpoint) = (self.workspace.clone(), self.id.clone());
-        is_spillable.then(|| Spillable { workspace, endpoint, age_ms, may_send: self.may_send() })
+        let is_spillable = self.rules.may_spill && self.spilled.is_none() && self.backlog_events > 1;
+        is_spillable.then(|| Spillable {
+            workspace: self.workspace.clone(),
+            endpoint: self.id.clone(),
+            age_ms,
+            may_send: self.may_send(),
+            exceeds_reserve: self.in_lanes().exceeds(Window::reserve(limits)),
+        })
     }
 
     /// Whether an eviction takes dropped events from an endpoint that spills. A few are what *Enable* restores.
@@ -98,7 +103,12 @@ impl EndpointState {
     }
 
     pub fn discard_spilled(&mut self, operation: &mut Operation<'_>) {
+        let numbers = self.cursor() + 1..self.last_seq + 1;
         let count = self.advance_cursor(self.last_seq);
+        if count > 0 {
+            self.discarded_spills.drain(..self.discarded_spills.len().saturating_sub(DISCARDS_MAX - 1));
+            self.discarded_spills.push(DiscardedSpill { numbers, at_ms: operation.now_ms });
+        }
         self.announce_drops(DropReason::Discarded, count, operation);
     }
 
@@ -117,6 +127,9 @@ impl EndpointState {
         if let Some(reason) = refill.absence.reason().filter(|_| refilled.absent > 0) {
             for _ in 0..refilled.absent {
                 self.count_lost_at(until, since_ms, false, operation.now_ms);
+            }
+            if let Some(loss) = &mut self.loss {
+                loss.unarchived += refilled.absent;
             }
             if refill.absence == Absence::Lost {
                 self.warn_of_loss(operation);
