@@ -882,8 +882,10 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::RefillsTwice,
         file: "crates/memory/src/store/state/spill.rs",
-        correct: "spilled.cursor == refill.after",
-        wrong: "spilled.cursor = refill.after; true",
+        correct: "self.spilled.as_mut().filter(|spilled| spilled.cursor == refill.after)?",
+        wrong: "let spilled = self.spilled.as_mut()?;
+                spilled.cursor = refill.after;
+                spilled",
     },
     Patch {
         bug: Bug::ShrinkKeepsCursor,
