@@ -25,7 +25,7 @@ use self::plan::Plan;
 use self::read::Wanted;
 use crate::error::{Error, Result};
 use crate::view::Extent;
-use crate::{Archive, Owner, Parts};
+use crate::{Archive, Owner};
 
 /// How often endpoints that spill are looked for, and the memory is read.
 const SEARCH_EVERY: Duration = Duration::from_secs(2);
@@ -144,7 +144,7 @@ impl Feed<'_> {
     /// Refills or shrinks the lanes. Returns whether the cursor has moved.
     async fn step(&self, target: &Target, state: SpillState) -> Result<bool> {
         let mut plan = Plan::of(&state, &self.archive.parts.limits, *self.memory.lock());
-        if !matches!(plan, Plan::Refill(_)) && self.is_expiring(target, &state).await? {
+        if !matches!(plan, Plan::Refill(_)) && self.is_expiring(&state) {
             plan = Plan::Refill(Window::ONE);
         }
         self.note(target, |backlog| {
@@ -160,13 +160,9 @@ impl Feed<'_> {
     }
 
     /// Whether the archive may have deleted the next events. They must not count as waiting until the lanes have room.
-    async fn is_expiring(&self, (workspace, _): &Target, state: &SpillState) -> Result<bool> {
-        let Parts { store, clock, policy, .. } = &self.archive.parts;
-        let age = Duration::from_millis(clock.unix_ms().saturating_sub(state.spill.since_ms));
-        if state.spill.events == 0 || age < state.rules.age.min(policy.retention) {
-            return Ok(false);
-        }
-        Ok(age > store.workspace(workspace).await?.unwrap_or_default().retention.log_age(policy.retention))
+    fn is_expiring(&self, SpillState { spill, rules, .. }: &SpillState) -> bool {
+        let age = Duration::from_millis(self.archive.parts.clock.unix_ms().saturating_sub(spill.since_ms));
+        spill.events > 0 && rules.archived_for.is_some_and(|archived_for| age > archived_for)
     }
 
     async fn reading(&self, (workspace, _): &Target, work: impl Future<Output = Result<bool>>) -> Result<bool> {

@@ -102,6 +102,7 @@ impl From<&RulesReply> for BacklogRules {
         Self {
             age: Duration::from_millis(reply.age_ms),
             dropped_retention: Duration::from_millis(reply.dropped_retention_ms),
+            archived_for: (reply.archived_ms > 0).then(|| Duration::from_millis(reply.archived_ms)),
             may_spill: reply.may_spill,
         }
     }

@@ -18,7 +18,7 @@ pub struct Loss {
     pub events: u64,
     /// How many of them are resent copies.
     pub copies: u64,
-    /// How many of them waited only in the archive, and were lost there.
+    /// How many of them the archive had lost or deleted by then.
     pub unarchived: u64,
     /// None of them was received earlier. It is 0 if one was a copy, which does not have its original's time.
     pub since_ms: u64,
@@ -38,6 +38,7 @@ pub struct LostEvent {
     pub seq: u64,
     pub queued_ms: u64,
     pub is_copy: bool,
+    pub is_unarchived: bool,
     pub last_seq: u64,
     pub enable_epoch: u64,
     pub is_enabled: bool,
@@ -52,23 +53,15 @@ impl Loss {
         let goes_on =
             |loss: &Self| event.seq <= loss.last_seq || loss.epoch == epoch && now_ms < loss.last_ms + LOSS_PAUSE_MS;
         let last_seq = event.last_seq;
+        let unarchived = u64::from(event.is_unarchived);
         let Some(loss) = previous.filter(goes_on) else {
             let copies = event.is_copy.into();
-            return Self {
-                events: 1,
-                copies,
-                unarchived: 0,
-                since_ms,
-                last_ms: now_ms,
-                last_seq,
-                epoch,
-                is_told: false,
-            };
+            return Self { events: 1, copies, unarchived, since_ms, last_ms: now_ms, last_seq, epoch, is_told: false };
         };
         Self {
             events: loss.events + 1,
             copies: loss.copies + u64::from(event.is_copy),
-            unarchived: loss.unarchived,
+            unarchived: loss.unarchived + unarchived,
             since_ms: loss.since_ms.min(since_ms),
             last_ms: now_ms,
             last_seq,

@@ -31,6 +31,8 @@ local function count_gone(endpoint, event, has_expired, count)
   end
   loss.events, loss.since_ms, loss.last_ms = loss.events + count, math.min(loss.since_ms, since_ms), now
   loss.last_seq = endpoint.last_seq
+  local archived_ms = Spill.rules(endpoint).archived_ms
+  if event.is_spilled or archived_ms and event.at_ms + archived_ms <= now then loss.unarchived = loss.unarchived + count end
   if event.resent == 1 then loss.copies = loss.copies + 1 end
   if endpoint.is_enabled == 0 then loss.epoch = epoch end
   if not has_expired then warn_of_loss(endpoint, loss) end

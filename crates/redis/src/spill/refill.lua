@@ -47,8 +47,7 @@ set_bounds(endpoint, endpoint.lanes)
 request_visit(endpoint)
 save()
 if absent > 0 and args.reason then
-  count_gone(endpoint, {seq = last_seq, at_ms = since_ms}, args.reason == 'backlog_age', absent)
-  endpoint.loss.unarchived = endpoint.loss.unarchived + absent
+  count_gone(endpoint, {seq = last_seq, at_ms = since_ms, is_spilled = true}, args.reason == 'backlog_age', absent)
   save_gone(endpoint)
   Outbox.count_drops(endpoint, args.reason, absent)
 end

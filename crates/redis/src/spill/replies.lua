@@ -10,5 +10,8 @@ end
 
 local function reply_of_rules(endpoint)
   local rules = Spill.rules(endpoint)
-  return rules_reply{age_ms = rules.age_ms, dropped_retention_ms = rules.dropped_retention_ms, may_spill = rules.may_spill}
+  return rules_reply{
+    age_ms = rules.age_ms, dropped_retention_ms = rules.dropped_retention_ms, archived_ms = rules.archived_ms or 0,
+    may_spill = rules.may_spill,
+  }
 end

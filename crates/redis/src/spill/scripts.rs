@@ -62,6 +62,8 @@ replies! {
     struct RulesReply {
         age_ms: u64,
         dropped_retention_ms: u64,
+        /// 0 stands for none.
+        archived_ms: u64,
         may_spill: bool,
     }
 

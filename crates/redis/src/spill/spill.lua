@@ -25,6 +25,7 @@ function Spill.rules(endpoint)
   rules.deletes_payloads = workspace.retention.deletes_payloads == 1
   if rules.deletes_payloads then return rules end
   local kept_ms = math.min(tonumber(workspace.retention.log_age_ms) or policy.archived_ms, policy.archived_ms)
+  rules.archived_ms = kept_ms
   rules.may_spill = kept_ms >= rules.age_ms
   if call('HEXISTS', endpoint.key, 'chat_rate') == 1 then return rules end
   if policy.extends_backlog_age == 1 then rules.age_ms = math.max(rules.age_ms, kept_ms) end

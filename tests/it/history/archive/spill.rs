@@ -251,6 +251,19 @@ async fn a_restoration_delays_neither_the_warning_nor_the_count_of_what_expires_
     assert_eq!(it.fixture.endpoint("ep_a").await.backlog_events, in_lanes);
 }
 
+async fn a_dropped_event_that_has_outlasted_the_archive_is_not_offered_for_a_replay(open: &Open) {
+    let it = Spilling::open(open).await;
+    it.fixture.fail_times("ep_a", 1).await;
+    it.archive().flush().await.unwrap();
+    // The first round takes a long time for a jump of the clock.
+    for span in [30 * DAY, DAY] {
+        it.fixture.advance(span);
+        it.fixture.run_maintenance().await;
+    }
+    let lost = it.fixture.report("ep_a").await.missing.lost.unwrap();
+    assert_eq!((lost.loss.events, lost.is_archived), (1, false));
+}
+
 macro_rules! on_both_stores {
     ($($test:ident),+ $(,)?) => {
         mod on_memory {
@@ -271,6 +284,7 @@ macro_rules! on_both_stores {
 }
 
 on_both_stores!(
+    a_dropped_event_that_has_outlasted_the_archive_is_not_offered_for_a_replay,
     a_backlog_beyond_its_limit_returns_once_and_in_order_through_two_feeds,
     the_events_of_29_days_leave_the_store_and_arrive_after_enable,
     the_lanes_shrink_past_a_gap_without_events_but_keep_those_of_another,

@@ -84,13 +84,20 @@ pub struct BacklogRules {
     pub age: Duration,
     /// How long a dropped event is kept.
     pub dropped_retention: Duration,
+    /// How long the archive keeps the payloads, if it can hold backlogs at all.
+    pub archived_for: Option<Duration>,
     /// Whether the archive keeps the payloads for as long as they can wait.
     pub may_spill: bool,
 }
 
 impl BacklogRules {
     pub fn without_archive(limits: &Limits) -> Self {
-        Self { age: limits.backlog_age, dropped_retention: limits.dropped_retention, may_spill: false }
+        Self {
+            age: limits.backlog_age,
+            dropped_retention: limits.dropped_retention,
+            archived_for: None,
+            may_spill: false,
+        }
     }
 
     /// The rules in a workspace with this retention. Nobody wants messages of weeks ago in a chat.
@@ -104,6 +111,7 @@ impl BacklogRules {
         Self {
             age: extended(age, archive.extends_backlog_age),
             dropped_retention: extended(dropped_retention, archive.extends_dropped_retention),
+            archived_for: Some(kept),
             may_spill: kept >= age,
         }
     }
@@ -292,9 +300,10 @@ mod tests {
             (Some(ArchivePolicy { holds_backlogs: false, ..archive }), usual, false, (3, 3, false)),
         ] {
             let (age, dropped_retention, may_spill) = expected;
+            let rules = BacklogRules::of(&Policy { archive, ..Policy::default() }, retention, is_chat);
             assert_eq!(
-                BacklogRules::of(&Policy { archive, ..Policy::default() }, retention, is_chat),
-                BacklogRules { age: age * DAY, dropped_retention: dropped_retention * DAY, may_spill },
+                (rules.age, rules.dropped_retention, rules.may_spill),
+                (age * DAY, dropped_retention * DAY, may_spill),
                 "{archive:?} {retention:?} {is_chat}"
             );
         }

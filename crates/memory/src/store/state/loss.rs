@@ -1,5 +1,6 @@
 //! Counts the events that limits delete before they are delivered, and tells their owner.
 
+use recadero_core::process::clock::millis;
 use recadero_core::reporting::loss::{Loss, LostEvent};
 use recadero_core::reporting::notice::WarningCause;
 use recadero_core::store::queued_event::QueuedEvent;
@@ -42,15 +43,17 @@ impl EndpointState {
     }
 
     pub fn count_lost(&mut self, seq: u64, event: &QueuedEvent, now_ms: u64) {
-        self.count_lost_at(seq, event.at_ms, event.resend, now_ms);
+        let is_unarchived = self.rules.archived_for.is_some_and(|kept| event.at_ms + millis(kept) <= now_ms);
+        self.count_lost_at(seq, event.at_ms, event.resend, is_unarchived, now_ms);
     }
 
-    pub fn count_lost_at(&mut self, seq: u64, queued_ms: u64, is_copy: bool, now_ms: u64) {
+    pub fn count_lost_at(&mut self, seq: u64, queued_ms: u64, is_copy: bool, is_unarchived: bool, now_ms: u64) {
         self.dropped_list.gone.add(seq);
         let event = LostEvent {
             seq,
             queued_ms,
             is_copy,
+            is_unarchived,
             last_seq: self.last_seq,
             enable_epoch: self.enable_epoch,
             is_enabled: self.disabled.is_none(),

@@ -126,10 +126,7 @@ impl EndpointState {
         }
         if let Some(reason) = refill.absence.reason().filter(|_| refilled.absent > 0) {
             for _ in 0..refilled.absent {
-                self.count_lost_at(until, since_ms, false, operation.now_ms);
-            }
-            if let Some(loss) = &mut self.loss {
-                loss.unarchived += refilled.absent;
+                self.count_lost_at(until, since_ms, false, true, operation.now_ms);
             }
             if refill.absence == Absence::Lost {
                 self.warn_of_loss(operation);
