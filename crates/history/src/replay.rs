@@ -73,7 +73,7 @@ impl Reader<'_> {
             Ok(None) => ArchiveReply::NoPayloads,
             Err(error) => ArchiveReply::Unreadable(error),
         };
-        choice::choose(stored, archive, endpoint.dropped.gone)
+        choice::choose(StoredPlan { must_wait: endpoint.spill.is_some(), ..stored }, archive, endpoint.dropped.gone)
     }
 
     /// Plans a replay from the sources that its filter names.
@@ -209,6 +209,6 @@ impl StoredPlan {
         let until = copies.last().map_or(0, |last| last.event.seq);
         let plan =
             ReplayPlan { filter: filter.clone(), events, since_ms, missing: Missing::default(), selection, until };
-        Self { plan, older }
+        Self { plan, older, must_wait: false }
     }
 }

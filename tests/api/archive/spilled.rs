@@ -61,9 +61,12 @@ async fn counts_lists_and_states_include_the_events_in_the_archive(kind: StoreKi
 
 async fn a_single_resend_is_refused_and_the_pages_say_so_beforehand(kind: StoreKind) {
     let (it, endpoint) = spilled(kind).await;
-    for (path, body) in
-        [("dropped/old/resend", ""), ("events/old/resend", ""), ("recover", r#"{"since": "2020-01-01"}"#)]
-    {
+    for (path, body) in [
+        ("dropped/old/resend", ""),
+        ("events/old/resend", ""),
+        ("recover", r#"{"since": "2020-01-01"}"#),
+        ("replay", r#"{"archive": false, "filter": {}}"#),
+    ] {
         let refused = it.post(&format!("{endpoint}/{path}"), body).await;
         assert!(refused.status == 409 && refused.text.contains("waits in the archive"), "{refused:?}");
     }

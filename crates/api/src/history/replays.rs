@@ -222,8 +222,8 @@ impl From<Replay> for ReplayView {
     request_body = NewReplay,
     responses(
         (status = 200, body = ReplayView),
-        (status = 409, description = "`conflict`: another replay is running, the key was used for an earlier one, or there is \
-            no archive",
+        (status = 409, description = "`conflict`: another replay is running, the key was used for an earlier one, there is \
+            no archive, or `archive` is false while a part of the backlog waits there",
             body = problem::Body, content_type = "application/problem+json"),
     ),
 )]
@@ -249,6 +249,15 @@ pub async fn create(
             "filter.since",
             "is missing; a replay of the archive needs it",
         ));
+    }
+    if request.archive == Some(false)
+        && endpoint.spill.is_some()
+        && filter.dropped != Some(true)
+        && filter.reason.is_none()
+    {
+        let sentence = "must not be false while a part of the backlog waits in the archive, because Redis would replace the \
+                        delivered payloads before the replay begins; leave it out, or replay only dropped events";
+        return Err(Problem::with_field(Code::Conflict, "archive", sentence));
     }
     let names_source = request.archive.is_some() || request.missed;
     let mut chosen = None;

@@ -14,6 +14,8 @@ pub(crate) struct StoredPlan {
     pub plan: ReplayPlan,
     /// How many of its events were received before the archive begins.
     pub older: u64,
+    /// Whether the replay has to wait for a long backlog, whose deliveries replace the kept payloads.
+    pub must_wait: bool,
 }
 
 /// What the archive would send.
@@ -80,7 +82,9 @@ impl StoredPlan {
 /// Whether the events since the archive begins should come from it.
 fn is_archive_better(stored: &StoredPlan, archived: &ArchivedPlan, dropped_gone: u64) -> bool {
     let archived = &archived.plan;
-    if archived.events > stored.recent() {
+    if archived.events > stored.recent()
+        || stored.must_wait && archived.events > 0 && archived.events == stored.recent()
+    {
         return true;
     }
     if archived.is_estimate() {

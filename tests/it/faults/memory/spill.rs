@@ -349,3 +349,23 @@ async fn many_small_backlogs_leave_redis_and_one_that_cannot_is_evicted_before_t
     site.receiver.wait_for(3, 2 * TIMEOUT).await;
     assert!(waiting().await < 2_000);
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_replay_waits_until_the_backlog_has_left_the_archive() {
+    for archive in [None, Some(true)] {
+        let site = Site::start(Options::default(), &[SMALL_LIMIT]).await;
+        site.publisher.event("message.sent", "w", "old", br#"{"contact": {"id": 77}}"#).await;
+        site.receiver.wait_for(1, TIMEOUT).await;
+        site.until_backlog("it is delivered", |waiting, _| waiting == 0).await;
+        site.call("POST", "/disable", None).await;
+        site.publish("w", 0..400).await;
+        site.until_backlog("the events wait", |waiting, _| waiting == 400).await;
+        site.call("POST", "/enable", None).await;
+        let replay = json!({"archive": archive, "filter": {"since": "2020-01-01", "contact_id": "77"}});
+        let (status, answer) = site.process.api("POST", &format!("{}/replay", site.endpoint), Some(&replay)).await;
+        assert!(status < 300, "{answer}");
+        let requests = site.receiver.wait_for(402, TIMEOUT).await;
+        assert_eq!(requests[401].header("webhook-id"), Some("old"), "from the archive: {archive:?}");
+    }
+}
