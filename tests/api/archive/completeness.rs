@@ -423,7 +423,7 @@ async fn a_gap_that_the_store_covers_is_not_missing_but_an_earlier_one_is(kind: 
 }
 
 async fn lost_events_are_not_archived_after_the_retention_or_without_payloads(kind: StoreKind) {
-    let it = Archived::with_limits(kind, Limits { backlog_events: 1, dropped_events: 0, ..Limits::default() }).await;
+    let it = Archived::with_room_for_one(kind).await;
     let endpoint = it.endpoint().await;
     it.append(&endpoint, "lost").await;
     it.append(&endpoint, "waiting").await;

@@ -88,6 +88,13 @@ impl Archived {
         Self::with_policy(kind, Policy { limits, ..Policy::default() }).await
     }
 
+    /// A backlog stays in the store, which has room for one event and drops the others for good.
+    pub async fn with_room_for_one(kind: StoreKind) -> Self {
+        let limits = Limits { backlog_events: 1, dropped_events: 0, ..Limits::default() };
+        let archive = Some(ArchivePolicy { holds_backlogs: false, ..ArchivePolicy::default() });
+        Self::with_policy(kind, Policy { archive, limits, ..Policy::default() }).await
+    }
+
     /// With a store in memory, in which failures disable no endpoint.
     pub async fn without_quota() -> Self {
         let mut policy = Policy::default();
@@ -97,7 +104,7 @@ impl Archived {
 
     async fn with_policy(kind: StoreKind, policy: Policy) -> Self {
         let limits = Limits { log_attempts: 3, log_events: 4, log_payloads: 2, ..policy.limits };
-        let archive = Some(ArchivePolicy { extends_dropped_retention: false, ..ArchivePolicy::default() });
+        let archive = Some(ArchivePolicy { extends_dropped_retention: false, ..policy.archive.unwrap_or_default() });
         let policy = Policy { archive, limits, ..policy };
         let mut service = Service::with_policy(kind, policy).await;
         service.store.heartbeat(None).await.unwrap();

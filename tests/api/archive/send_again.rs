@@ -2,7 +2,6 @@
 
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::ids::WorkspaceId;
-use recadero_core::settings::policy::Limits;
 use serde_json::json;
 
 use super::fixture::{Archived, DAY, HOUR, SECOND, names};
@@ -241,7 +240,7 @@ async fn a_replay_without_archive_says_when_the_archive_reaches_further_back(kin
 }
 
 async fn lost_events_name_their_copies_and_a_gap_of_the_archive(kind: StoreKind) {
-    let it = Archived::with_limits(kind, Limits { backlog_events: 1, dropped_events: 0, ..Limits::default() }).await;
+    let it = Archived::with_room_for_one(kind).await;
     let endpoint = it.endpoint().await;
     it.deliver_new(&endpoint, names("sent", 0..1)).await;
     it.post(&format!("{endpoint}/events/sent-0/resend"), "").await;
