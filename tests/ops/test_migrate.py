@@ -41,6 +41,8 @@ CAUSE_OF_A_WARNING = r"^ \d body: ('151 bytes, .* became '167|'159 bytes, .* bec
 ADDED_BY_THE_REPORT = [TRUE_HEALTH, CAUSE_OF_A_WARNING]
 # If no record waits, the archive reaches until the time of the request, which is after that of the dump.
 UNTIL_THE_REQUEST = r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]"
+# After `migrate`, a dropped event is kept for the archive's 30 days instead of 72 hours.
+KEPT_LONGER = r" dropped expires_at: '2024-03-0\S+' became '2024-04-0"
 # The exit statuses for a refused migration, and for options or a release that do not fit the store.
 REFUSED, UNSUITABLE = 1, 2
 UNUSED_PORT = free_port()
@@ -310,6 +312,7 @@ class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
     known_differences = [
         *Promises.known_differences,
         UNTIL_THE_REQUEST,
+        KEPT_LONGER,
         # Reads include the records that wait in the journal, so the log is complete from the archive's beginning.
         r" reach complete_since: '2024-03-05T12:03\S+' became '2024-03-04T10:05",
     ]
@@ -326,6 +329,7 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
         OWN_VERSION,
         ADVICE_FOR_410,
         UNTIL_THE_REQUEST,
+        KEPT_LONGER,
         *ADDED_BY_THE_REPORT,
         # A resent copy of this event waits. The release listed the event as dropped until the copy's first attempt.
         r"outages-example-80/events\S* (body )?data 16 deliveries 0\b",
@@ -334,7 +338,7 @@ class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
 
 class SixthReleaseWithItsArchive(FourthReleaseWithItsArchive):
     dump = SIXTH_WITH_ARCHIVE
-    known_differences = [OWN_VERSION, ADVICE_FOR_410, UNTIL_THE_REQUEST, *ADDED_BY_THE_REPORT]
+    known_differences = [OWN_VERSION, ADVICE_FOR_410, UNTIL_THE_REQUEST, KEPT_LONGER, *ADDED_BY_THE_REPORT]
 
 
 class SeventhReleaseWithItsArchive(SixthReleaseWithItsArchive):
@@ -343,11 +347,12 @@ class SeventhReleaseWithItsArchive(SixthReleaseWithItsArchive):
 
 class EighthReleaseWithItsArchive(SeventhReleaseWithItsArchive):
     dump = EIGHTH_WITH_ARCHIVE
-    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST, *ADDED_BY_THE_REPORT]
+    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST, KEPT_LONGER, *ADDED_BY_THE_REPORT]
 
 
 class EighthReleaseBeforeMigrate(EighthReleaseWithItsArchive):
     migrations, final_format = [], 8
+    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST, *ADDED_BY_THE_REPORT]
 
 
 class EighthReleaseMigratedWhileItIsServed(EighthReleaseWithItsArchive):

@@ -127,7 +127,7 @@ def units(query):
         return {"short"}
     if "backlog_events" in query and "_bytes" in query:
         return {"bytes"}
-    if "_seconds_bucket" in query or "_seconds_sum" in query or re.search("_(age|lag|in)_seconds", query):
+    if "_seconds_bucket" in query or "_seconds_sum" in query or re.search("_(age|lag|in|stall)_seconds", query):
         return {"s"}
     if "_bytes" in query:
         return {"percentunit"} if "/" in query else {"bytes"}

@@ -16,6 +16,9 @@ const RETRIES: (&str, &str) = ("retry-delays", "1s");
 const HOUR: Duration = Duration::from_secs(3_600);
 const TWO_WEEKS: Duration = Duration::from_secs(14 * 86_400);
 
+/// Events may wait longer than the archive keeps them, so a backlog does not continue there, and its limits lose events.
+const STAYS_IN_STORE: [(&str, &str); 2] = [("backlog-max-age", "31d"), ("dropped-retention", "72h")];
+
 impl Shop {
     async fn with_archive(options: &[(&str, &str)]) -> Self {
         let shop = Self::start(&[options, &[ARCHIVE, RETRIES]].concat()).await;
@@ -159,7 +162,7 @@ async fn each_choice_of_enabling_sends_as_many_events_as_it_says() {
 async fn the_button_for_lost_events_leaves_out_an_event_that_was_skipped() {
     for (dropped_max, lost) in [("0", 50), ("20", 30)] {
         let limits = [("backlog-max-events", "10"), ("backlog-borrow", "false"), ("dropped-max-events", dropped_max)];
-        let mut shop = Shop::with_archive(&[&limits[..], &[("preset", "general")]].concat()).await;
+        let mut shop = Shop::with_archive(&[&limits[..], &STAYS_IN_STORE, &[("preset", "general")]].concat()).await;
         shop.refuse(0..1).await;
         assert_eq!(shop.press("/events/e0/skip", "/skip", "").await, ids(0..0));
         shop.come_back_after(TWO_WEEKS).await;
@@ -175,7 +178,8 @@ async fn the_button_for_lost_events_leaves_out_an_event_that_was_skipped() {
 
 #[tokio::test(start_paused = true)]
 async fn the_button_for_lost_events_sends_those_that_an_early_enabling_had_restored() {
-    let shop = Shop::with_archive(&[("backlog-max-events", "10"), ("dropped-max-events", "3")]).await;
+    let limits = [("backlog-max-events", "10"), ("dropped-max-events", "3")];
+    let shop = Shop::with_archive(&[limits, STAYS_IN_STORE].concat()).await;
     shop.refuse(0..3).await;
     shop.behave(Behaviour::Answers(422));
     shop.collect(3..4, "all").await;

@@ -45,13 +45,14 @@ fn run(seeds: Range<u64>) -> BTreeSet<&'static str> {
     tested
 }
 
-/// Four seeds in a row have both sets of defaults, with and without an archive.
+/// Four seeds in a row have both sets of defaults, with and without an archive. In every other four, backlogs continue in it.
 #[test]
 fn what_is_said_about_events_is_what_happened() {
     let tested = run(0..8);
     for promise in [
         outage::LOSS_MAIL,
         outage::RECOVERY_MAIL,
+        outage::NO_LOSS,
         checks::HELD_IS_NOT_DROPPED,
         checks::AUTOMATIC_TRY,
         checks::report::ON_STAFF_PAGE,

@@ -15,6 +15,8 @@ pub const LOSS_MAIL: &str = "the first loss of an outage causes one e-mail";
 /// The lower of the seeds' limits of waiting events.
 const SMALL_BACKLOG_EVENTS: u64 = 8;
 
+pub const NO_LOSS: &str = "a backlog that continues in the archive arrives whole";
+
 /// Long enough for the notifier to send what is due.
 const MAIL_TIME: Duration = Duration::from_secs(6);
 
@@ -42,8 +44,12 @@ impl Owner {
         let had_lost = !self.lost_among(&ids).await.is_empty();
         let earlier_mails = self.mails().len();
         let count = self.one_of(&[18, 21, 25]);
-        ids.extend(self.publish(count).await);
+        let burst = self.publish(count).await;
         sleep(MAIL_TIME).await;
+        if self.spills {
+            return self.catch_up_without_a_loss(&burst).await;
+        }
+        ids.extend(burst);
         if !had_lost {
             let mails = self.mails().split_off(earlier_mails);
             let is_told = mails.iter().filter(|mail| lost_in(mail).is_some()).count() == 1;
@@ -87,6 +93,18 @@ impl Owner {
             let missing = self.missing(&lost);
             self.findings.expect("the way back brings all lost events", missing.is_empty(), || format!("{missing:?}"));
         }
+    }
+
+    async fn catch_up_without_a_loss(&mut self, burst: &[String]) {
+        self.compare(false).await;
+        self.behave(Behaviour::Works);
+        if !self.has_preset {
+            self.enable("deliver").await;
+        }
+        self.until_idle().await;
+        let missing = self.missing(burst);
+        self.findings.expect(NO_LOSS, missing.is_empty(), || format!("{missing:?}"));
+        self.compare(true).await;
     }
 
     /// No event vanishes in silence, whatever has happened.

@@ -32,6 +32,8 @@ pub struct Owner {
     /// The options and the steps so far.
     pub diary: Vec<String>,
     pub has_preset: bool,
+    /// Whether a backlog continues in the archive.
+    pub spills: bool,
     /// The events that the owner has skipped or discarded, with the index of their endpoint.
     pub given_up: BTreeSet<(usize, String)>,
     /// The index of the endpoint that the steps are about.
@@ -93,7 +95,11 @@ impl Owner {
         if has_preset {
             options.extend([("preset", "general"), ("recovery", "8s,15s")]);
         }
+        let spills = has_archive && seed & 4 == 4;
         if has_archive {
+            // A backlog stays in the store if its events may wait longer than the archive keeps them.
+            options.retain(|(name, _)| *name != "backlog-max-age");
+            options.push(("backlog-max-age", if spills { "72h" } else { "31d" }));
             options.extend([("archive-url", "file:///archive"), ("archive-interval", one_of(["20s", "60s"]))]);
         }
         let site = Site::start(&options).await;
@@ -133,6 +139,7 @@ impl Owner {
             findings,
             diary,
             has_preset,
+            spills,
             given_up: BTreeSet::new(),
             at: 0,
             endpoints,

@@ -16,7 +16,8 @@ const COMMANDS_PER_EVENT_MAX: f64 = 0.5;
 
 /// Two endpoints that share their bodies, and have a journal. The head of the first one is leased.
 async fn two_endpoints(policy: Policy) -> StoreFixture {
-    let policy = Policy { archive: Some(ArchivePolicy::default()), ..policy };
+    let policy =
+        Policy { archive: Some(ArchivePolicy { holds_backlogs: false, ..ArchivePolicy::default() }), ..policy };
     let fixture = StoreFixture::open_with(&open_redis, policy).await;
     fixture.create_endpoint("ep_a", 1).await;
     fixture.create_endpoint("ep_b", 4).await;

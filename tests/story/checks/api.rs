@@ -79,7 +79,15 @@ impl<F: FrontEnds> Comparison<'_, F> {
         self.expect_of("an archived event is found", id, !event.is_null() || !truth.must_be_known(id), "404");
         self.expect_state("an endpoint's event has the true state", id, event["state"].as_str().unwrap_or("unknown"));
         let has_place = event["queue"].is_object();
-        self.expect_of("an event has a place in the queue while it waits", id, has_place == self.waits(id), has_place);
+        let waiting = self.sequence.iter().filter(|entry| entry["state"] == "waiting");
+        let archived = self.endpoint["backlog"]["archived"].as_u64().unwrap() as usize;
+        let is_in_lane = waiting.rev().skip(archived).any(|entry| entry["event_id"] == id);
+        self.expect_of(
+            "an event has a place in the queue while it waits there",
+            id,
+            has_place == is_in_lane,
+            has_place,
+        );
         let headers = &event["headers"];
         let last = truth.requests_of(id).next_back();
         if let Some(last) = last.filter(|last| headers.is_object() && describes(&event["attempts"][0], last)) {

@@ -54,7 +54,7 @@ pub struct EventView {
     /// The payload, exactly as it is sent. Null if it is no longer kept.
     #[schema(value_type = Option<Object>)]
     payload: Option<Box<RawValue>>,
-    /// The event's place in the queue. Null if it does not wait.
+    /// The event's place in the queue. Null if it does not wait, or waits only in the archive.
     queue: Option<QueuePlaceView>,
     /// The headers of the newest attempt, by name. Null if there was no attempt, or only its summary is left. The values
     /// of custom headers are hidden, and so are signatures if the token is read-only. Signatures are missing if they can

@@ -252,7 +252,7 @@ function Dropped.warn(endpoint, events, reason, keep)
   for _, event in ipairs(events) do
     if not is_erased(event) then
       DropWarnings.warn_of_drop(endpoint)
-      if keep and (reason == 'backlog_events' or reason == 'backlog_age') then warn_of_being_full(endpoint) end
+      if keep and (reason == 'backlog_events' or reason == 'backlog_age') then DropWarnings.warn_of_being_full(endpoint) end
       return
     end
   end

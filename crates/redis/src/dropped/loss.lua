@@ -5,7 +5,7 @@
 --@constants LOSS_PAUSE_MS FULL_WARNING_DELAY_MS
 
 -- Warns once per outage. An eviction has its own warning, and that of a drop in the same step has the count too.
-local function warn_of_loss(endpoint, loss)
+function DropWarnings.warn_of_loss(endpoint, loss)
   if loss.is_told == 1 or endpoint.is_evicted then return end
   loss.is_told = 1
   local list = DroppedList.of(endpoint)
@@ -35,7 +35,7 @@ local function count_gone(endpoint, event, has_expired, count)
   if event.is_spilled or archived_ms and event.at_ms + archived_ms <= now then loss.unarchived = loss.unarchived + count end
   if event.resent == 1 then loss.copies = loss.copies + 1 end
   if endpoint.is_enabled == 0 then loss.epoch = epoch end
-  if not has_expired then warn_of_loss(endpoint, loss) end
+  if not has_expired then DropWarnings.warn_of_loss(endpoint, loss) end
 end
 
 -- Writes the record of the dropped list, and what `count_gone` has counted.

@@ -33,7 +33,7 @@ local function warn_of_filling(endpoint, events, bytes)
 end
 
 -- A limit moves an event to the dropped list. An enabled endpoint has the warning of a drop for that.
-local function warn_of_being_full(endpoint)
+function DropWarnings.warn_of_being_full(endpoint)
   if endpoint.is_enabled == 1 or endpoint.is_evicted or policy.dropped_events == 0 then return end
   local list = DroppedList.of(endpoint)
   if list.full_warned_ms > 0 and list.full_epoch == endpoint.enable_epoch then return end
