@@ -206,6 +206,7 @@ fn event(id: String, workspace: &WorkspaceId, routing_version: u64, lane: &LaneI
         contact: Some(contact),
         traceparent: None,
         routing_version,
+        published_ms: None,
         lanes: vec![lane.clone()],
         part: Part::WHOLE,
         is_excluded_by_plan: false,

@@ -11,7 +11,9 @@
 
 use recadero_core::events::event::RejectReason;
 use recadero_core::events::event_types::{Description, EventTypes, relocate_references};
-use recadero_core::events::message::{CONTACT_HEADER, SOURCE_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
+use recadero_core::events::message::{
+    CONTACT_HEADER, PUBLISHED_HEADER, SOURCE_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER,
+};
 use recadero_core::ids::{EVENT_ID_PATTERN, EventType, WORKSPACE_PATTERN};
 use recadero_core::messaging::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
 use recadero_core::messaging::rejects::{
@@ -264,6 +266,11 @@ fn event_headers() -> Value {
                 "description": "The contact that the event is about. It selects the lane if an endpoint has several. \
                                 Defaults to `contact.id` in the body.",
                 "type": ["string", "integer"],
+            },
+            PUBLISHED_HEADER: {
+                "description": "When the event was published, in Unix milliseconds. Recadero uses it to measure the time \
+                                in RabbitMQ. A time in the future, or more than a year ago, is ignored.",
+                "type": "integer",
             },
             TRACEPARENT_HEADER: {
                 "description": "W3C Trace Context. Deliveries continue the trace.",

@@ -6,10 +6,12 @@ mod asyncapi;
 mod bench;
 mod client;
 mod completions;
+mod deliveries;
 mod doctor;
 mod endpoints;
 mod events;
 mod health;
+mod hosts;
 mod keys;
 mod listen;
 mod man;
@@ -19,6 +21,7 @@ mod openapi;
 mod output;
 mod progress;
 pub mod publish;
+mod recalls;
 mod rejected;
 mod safeguards;
 mod scripts;
@@ -70,6 +73,9 @@ enum Command {
     Tokens(tokens::Options),
     Endpoints(endpoints::Options),
     Events(events::Options),
+    Deliveries(deliveries::Options),
+    Recalls(recalls::Options),
+    Hosts(hosts::Options),
     Archive(archive::Options),
     Keys(keys::Options),
     Migrate(migrate::Options),
@@ -83,10 +89,11 @@ enum Command {
 }
 
 /// The commands in the order of the help, by purpose.
-const GROUPS: [(&str, &[&str]); 4] = [
+const GROUPS: [(&str, &[&str]); 5] = [
     ("Try it out", &["dev", "publish", "listen"]),
     ("Run the service", &["serve", "doctor", "health", "topology", "migrate", "adopt"]),
     ("Manage and measure it", &["workspaces", "tokens", "endpoints", "events", "rejected", "archive", "keys", "bench"]),
+    ("Handle an incident", &["deliveries", "recalls", "hosts"]),
     ("Generate documents", &["openapi", "asyncapi", "scripts", "completions", "man"]),
 ];
 
@@ -134,6 +141,9 @@ pub fn main() -> ExitCode {
         Command::Tokens(options) => tokens::run(options),
         Command::Endpoints(options) => endpoints::run(options),
         Command::Events(options) => events::run(options),
+        Command::Deliveries(options) => deliveries::run(options),
+        Command::Recalls(options) => recalls::run(options),
+        Command::Hosts(options) => hosts::run(options),
         Command::Archive(options) => archive::run(options),
         Command::Keys(options) => keys::run(options),
         Command::Migrate(options) => migrate::run(options),

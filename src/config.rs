@@ -464,6 +464,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         backlog_borrow: limits.backlog_borrow,
         id_conflicts: rules.id_conflicts,
         user_agent: rules.user_agent,
+        workspace_header: rules.workspace_header,
         archive: None,
         menu_path: MenuPath::default(),
         mail_accent: None,

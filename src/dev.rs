@@ -223,6 +223,7 @@ async fn demo(options: &Options, address: SocketAddr) -> anyhow::Result<()> {
         archive: Some(archive.clone()),
         sender: egress.sender.clone(),
         publisher: Arc::new(broker.clone()),
+        broker: Arc::new(broker.clone()),
         rejected_messages: Arc::new(broker.clone()),
         exchange: DEFAULT_EXCHANGE.to_owned(),
         policy: timing.policy.clone(),

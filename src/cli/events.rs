@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::client::{Api, Client, PAGE_SIZE, Record, Refusal, encoded, endpoint_path, with_query, workspace_path};
 use super::output::{self, count, text};
 use super::progress::Progress;
+use super::recalls;
 use crate::input::flags::{self, Trimmed};
 
 /// The number of endpoints that are read at the same time.
@@ -26,7 +27,7 @@ Examples:
   recadero events resend --workspace acme evt-1 --endpoint ep_…         Send it to one endpoint again
   recadero events skip --workspace acme evt-1 --endpoint ep_…           Let the events behind it pass";
 
-/// Find the events of a workspace, and resend or skip one
+/// Find the events of a workspace, resend or skip one, or recall many
 ///
 /// These commands call the API, and work within the scopes of the token. If the service says that a list is incomplete,
 /// the status is 1.
@@ -65,6 +66,7 @@ enum Command {
     /// The reason of the drop is `discarded`. A disabled endpoint stays disabled. The status is 1 if the event is not
     /// waiting, or cannot be skipped at one of its endpoints.
     Skip(Target),
+    Recall(recalls::Recall),
 }
 
 /// List the events of a workspace, newest first
@@ -180,6 +182,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         Command::Show(target) => super::block_on(show(&target)),
         Command::Resend(target) => super::block_on(resend(&target)),
         Command::Skip(target) => super::block_on(skip(&target)),
+        Command::Recall(options) => super::block_on(recalls::recall(options)),
     }
 }
 

@@ -273,6 +273,7 @@ pub(crate) fn api_parts(
         archive: archive.map(|archive| archive as _),
         sender: components.egress.sender.clone(),
         publisher: components.publisher.clone(),
+        broker: components.broker.clone(),
         rejected_messages,
         exchange: settings.amqp.topology.exchange.clone(),
         policy: Policy { mail_server, ..settings.policy.clone() },

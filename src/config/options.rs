@@ -444,6 +444,10 @@ pub struct Rules {
     /// Header User-Agent of requests to endpoints, instead of Recadero's name and version
     #[arg(long, env = "RECADERO_USER_AGENT", value_name = "TEXT", value_parser = check::user_agent)]
     pub user_agent: Option<http::HeaderValue>,
+    /// Name the workspace in the header X-Webhook-Workspace; turn it off if receivers must not learn its id
+    #[arg(long, env = "RECADERO_WORKSPACE_HEADER", value_name = "BOOL")]
+    #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+    pub workspace_header: bool,
     /// Plans that include webhooks, or * for every workspace, even one that was never set up
     #[arg(long, env = "RECADERO_ENTITLED_PLANS", value_name = "LIST")]
     #[arg(default_value = "advanced,enterprise", value_delimiter = ',', value_parser = check::entitled_plan)]

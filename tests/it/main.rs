@@ -18,6 +18,7 @@ mod faults;
 mod fixtures;
 mod history;
 mod in_process_service;
+mod incidents;
 mod moving;
 mod operations;
 mod publishing;

@@ -157,6 +157,7 @@ fn lease(endpoint: &str, version: u64, url: &str, certificate: &ClientCertificat
         contact: None,
         traceparent: None,
         at_ms: 0,
+        waited_ms: 0,
         resend: false,
         original_seq: None,
         first_at_ms: None,
@@ -178,6 +179,7 @@ fn lease(endpoint: &str, version: u64, url: &str, certificate: &ClientCertificat
         event: Arc::new(event),
         config: Arc::new(serde_json::from_value(config).unwrap()),
         has_more: false,
+        due_ms: None,
         read_ahead: ReadAhead::default(),
     }
 }

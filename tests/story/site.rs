@@ -101,6 +101,7 @@ impl Site {
             store: store.clone(),
             sender: sender.clone(),
             publisher: broker.clone(),
+            broker: broker.clone(),
             rejected_messages: broker.clone(),
             exchange: settings.amqp.topology.exchange,
             policy: settings.policy,

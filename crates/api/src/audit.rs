@@ -215,6 +215,12 @@ impl Service {
         self.record_in(workspace, entry_of(actor, AuditAction::AddressConfirmed)).await;
     }
 
+    /// Records that the recovery of its host has changed an endpoint.
+    pub(crate) async fn record_recovery(&self, workspace: &WorkspaceId, endpoint: &EndpointId) {
+        let entry = new_entry(&Caller::Admin, false, AuditAction::EndpointRecovered);
+        self.record_audit(Some(workspace), &AuditEntry { endpoint: Some(endpoint.clone()), ..entry }).await;
+    }
+
     /// Records an entry, even if the request ends meanwhile.
     async fn record_in(self: &Arc<Self>, workspace: &WorkspaceId, entry: AuditEntry) {
         let pending = Pending {

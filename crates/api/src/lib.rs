@@ -21,6 +21,7 @@ use utoipa_axum::routes;
 use crate::access::{auth, sessions, staff};
 use crate::document::openapi;
 use crate::history::{attempts, dropped, event_log, events, replays, sequence, stats};
+use crate::incidents::{hosts, pause, recalls, recovery};
 use crate::intake::{event_types, publish, rejected};
 use crate::setup::{sample, verify};
 use crate::workspace::{audit_log, erasure, notice_addresses, notices, workspaces};
@@ -31,6 +32,7 @@ pub mod console;
 pub mod document;
 pub mod endpoints;
 pub mod history;
+mod incidents;
 pub mod intake;
 mod platform;
 pub mod problem;
@@ -109,6 +111,11 @@ fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Service>> {
         .routes(routes!(dropped::recover))
         .routes(routes!(replays::create, replays::get))
         .routes(routes!(replays::cancel))
+        .routes(routes!(pause::get, pause::put, pause::delete))
+        .routes(routes!(recalls::create, recalls::list))
+        .routes(routes!(recalls::undo))
+        .routes(routes!(hosts::list))
+        .routes(routes!(recovery::recover))
         .routes(routes!(rejected::list))
         .routes(routes!(rejected::replay))
 }

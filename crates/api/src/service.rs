@@ -10,6 +10,7 @@ use recadero_core::events::event_types::EventTypes;
 use recadero_core::flow::keyed_permits::KeyedPermits;
 use recadero_core::flow::rate_limiter::RateLimiter;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::messaging::broker::Broker;
 use recadero_core::messaging::publisher::Publisher;
 use recadero_core::messaging::rejects::RejectedMessages;
 use recadero_core::observe::telemetry::Telemetry;
@@ -45,6 +46,8 @@ pub struct Parts {
     pub sender: Arc<dyn Sender>,
     /// Publishes events to RabbitMQ.
     pub publisher: Arc<dyn Publisher>,
+    /// Tells how many events wait in RabbitMQ.
+    pub broker: Arc<dyn Broker>,
     /// Lists and replays rejected messages.
     pub rejected_messages: Arc<dyn RejectedMessages>,
     /// The exchange that events are published to.
@@ -94,6 +97,7 @@ pub struct Service {
     pub(crate) archive: Option<Arc<dyn Archive>>,
     pub(crate) sender: Arc<dyn Sender>,
     pub(crate) publisher: Arc<dyn Publisher>,
+    pub(crate) broker: Arc<dyn Broker>,
     pub(crate) rejected_messages: Arc<dyn RejectedMessages>,
     pub(crate) exchange: String,
     pub(crate) event_bytes_max: usize,
@@ -136,6 +140,7 @@ impl Service {
             archive: parts.archive,
             sender: parts.sender,
             publisher: parts.publisher,
+            broker: parts.broker,
             rejected_messages: parts.rejected_messages,
             exchange: parts.exchange,
             event_bytes_max: parts.event_bytes_max,

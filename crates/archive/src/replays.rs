@@ -292,7 +292,7 @@ async fn select(
     limit: u64,
 ) -> Result<Selected> {
     let mut queued = view.scan(Key::queued(view.workspace, endpoint).above(after), filter.period()).await?;
-    let any_state = ReplayFilter { dropped: None, reason: None, ..filter.clone() };
+    let any_state = ReplayFilter { dropped: None, reason: None, recalls: Vec::new(), ..filter.clone() };
     let mut selected = Selected { examined_until: after, has_more: true, ..Selected::default() };
     let mut candidates: Vec<(Entry, ResendableEvent)> = Vec::new();
     while selected.examined < EXAMINED_EVENTS_MAX && (candidates.len() as u64) < limit {

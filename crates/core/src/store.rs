@@ -1,4 +1,4 @@
-//! All state of Recadero, behind eleven traits, one for each role:
+//! All state of Recadero, behind one trait for each role:
 //!
 //! | trait | purpose |
 //! |---|---|
@@ -12,6 +12,7 @@
 //! | [`ErasureStore`] | erases the data of a contact |
 //! | [`OutboxStore`] | notices that have to be sent |
 //! | [`AuditStore`] | who did what |
+//! | [`InterventionStore`] | an operator's pause, recalls and busy hosts |
 //! | [`EphemeralStore`] | short texts that expire, such as one-time codes |
 //!
 //! The documentation of the traits is the specification of their operations. There are two implementations, whose own
@@ -88,6 +89,7 @@ pub mod event_state;
 pub mod format;
 pub mod identity;
 pub mod ignored_types;
+pub mod interventions;
 pub mod journal;
 pub mod lease;
 pub mod maintenance;
@@ -109,6 +111,7 @@ pub use append::AppendStore;
 pub use audit::AuditStore;
 pub use ephemeral::EphemeralStore;
 pub use erasure::ErasureStore;
+pub use interventions::InterventionStore;
 pub use journal::spill::SpillStore;
 pub use lease::LeaseStore;
 pub use maintenance::MaintenanceStore;
@@ -135,6 +138,7 @@ pub trait Store:
     + ErasureStore
     + OutboxStore
     + AuditStore
+    + InterventionStore
     + EphemeralStore
 {
 }
@@ -151,6 +155,7 @@ impl<S> Store for S where
         + ErasureStore
         + OutboxStore
         + AuditStore
+        + InterventionStore
         + EphemeralStore
 {
 }

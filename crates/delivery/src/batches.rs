@@ -8,6 +8,7 @@ use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::flow::keyed_permits::{KeyedPermits, Permit};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::store::Store;
+use recadero_core::store::interventions::Interventions;
 use recadero_core::store::lease::Lease;
 use recadero_core::webhook::batch::Batch;
 
@@ -30,8 +31,14 @@ impl Default for BatchBudget {
 }
 
 impl BatchBudget {
-    /// The batch that begins with the head of a lease.
-    pub async fn fill(&self, store: &dyn Store, lease: &Lease, limits: BatchLimits) -> (Batch, Option<ReservedBytes>) {
+    /// The batch that begins with the head of a lease. It ends before a recalled event, which is skipped as the next head.
+    pub async fn fill(
+        &self,
+        store: &dyn Store,
+        lease: &Lease,
+        limits: BatchLimits,
+        interventions: &Interventions,
+    ) -> (Batch, Option<ReservedBytes>) {
         let head_bytes = lease.event.body.len();
         let may_have_followers = lease.has_more && limits.max_events > 1;
         let room = if may_have_followers { (limits.max_bytes as usize).saturating_sub(head_bytes) } else { 0 };
@@ -39,11 +46,14 @@ impl BatchBudget {
             return (Batch::new(lease, Vec::new(), 0), None);
         };
         let max_bytes = u32::try_from(head_bytes + room).unwrap_or(limits.max_bytes);
-        let followers =
+        let mut followers =
             store.lease_followers(lease, BatchLimits { max_bytes, ..limits }).await.unwrap_or_else(|error| {
                 tracing::debug!(%error, lane = %lease.lane, "could not fill a batch; its first event goes alone");
                 Vec::new()
             });
+        if let Some(at) = followers.iter().position(|it| interventions.is_recalled(&lease.lane.workspace, &it.event)) {
+            followers.truncate(at);
+        }
         let batch = Batch::new(lease, followers, head_bytes + room);
         let held_bytes = batch.followers.iter().map(|follower| follower.event.body.len()).sum();
         reserved.shrink_to(batch.body.len().saturating_sub(head_bytes).max(held_bytes));

@@ -67,7 +67,11 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     let late_ms = replies.iter().flat_map(|(_, replies)| replies).flatten().map(|due| due.late_ms).max().unwrap_or(0);
     context.delays.record_poll(Duration::from_millis(late_ms));
     let overdue_after = millis(OVERDUE_AFTER);
-    if late_ms > overdue_after {
+    // During a pause, polls only show that this process works.
+    let is_paused = context.is_paused();
+    if is_paused {
+        context.delays.record_pause();
+    } else if late_ms > overdue_after {
         context.members.call_for_help(store);
     }
     let mut result = PollResult { is_answered: true, ..PollResult::default() };
@@ -75,6 +79,9 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     let replies = replies.into_iter().flat_map(|(queries, replies)| queries.iter().zip(replies));
     for (&DueQuery { partition, pool, limit }, due) in replies {
         result.failed.remove(&partition);
+        if is_paused {
+            continue;
+        }
         let mine = context.members.is_mine(partition);
         if due.len() == limit && mine {
             result.truncated.push((partition, pool));

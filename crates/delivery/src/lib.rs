@@ -42,6 +42,7 @@ mod predecessors;
 mod ready;
 mod replays;
 mod scheduler;
+mod stalls;
 mod turns;
 mod worker;
 

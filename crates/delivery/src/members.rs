@@ -178,6 +178,7 @@ impl Members {
         stop: CancellationToken,
     ) {
         let mut reported = None;
+        let mut was_paused = false;
         loop {
             let is_away = self.is_leaving.load(Ordering::Relaxed) || self.is_aside.load(Ordering::Relaxed);
             let name = if is_away { None } else { self.own_name() };
@@ -188,6 +189,14 @@ impl Members {
                 telemetry.emit(&TelemetryEvent::Store { connected: detail.is_none(), detail: detail.as_deref() });
                 reported = Some(detail);
             }
+            let is_paused = store.interventions().is_paused();
+            telemetry.emit(&TelemetryEvent::Pause { is_paused });
+            if is_paused && !was_paused {
+                tracing::warn!("deliveries are paused; `recadero deliveries resume` continues them");
+            } else if was_paused && !is_paused {
+                tracing::info!("deliveries are resumed");
+            }
+            was_paused = is_paused;
             match reply {
                 Ok(alive) => self.update(alive),
                 Err(error) => tracing::debug!(%error, "heartbeat failed"),

@@ -54,6 +54,7 @@ use crate::per_pool::PerPool;
 use crate::permits::{AttemptSlot, Permits, SLOW_AFTER, SLOW_AFTER_CONTENDED};
 use crate::predecessors::Predecessors;
 use crate::ready::ReadyQueue;
+use crate::stalls::Stalls;
 use crate::worker::{WorkerContext, Yielded};
 use crate::{claims, worker};
 
@@ -151,6 +152,7 @@ impl Scheduler {
             contended: PerPool::default(),
             draining: AtomicBool::new(false),
             predecessors: Predecessors::default(),
+            stalls: Stalls::default(),
             batches: BatchBudget::default(),
             large_events: LargeEvents::default(),
         };
@@ -523,7 +525,7 @@ impl Scheduler {
 
     fn request_claim(&mut self, pool: Pool, lane: LaneId, requests: &mut Vec<ClaimRequest>) {
         let partition = Partition::of(&lane.workspace, self.context.partitions);
-        if !self.lanes.unqueue(&lane) || self.context.commits.is_retrying(partition) {
+        if !self.lanes.unqueue(&lane) || self.context.commits.is_retrying(partition) || self.context.is_paused() {
             return; // A later poll finds the lane again.
         }
         if self.context.members.leaves_to_others(partition) {

@@ -33,6 +33,7 @@ use crate::memory::Delays;
 use crate::per_pool::PerPool;
 use crate::permits::AttemptSlot;
 use crate::predecessors::Predecessors;
+use crate::stalls::{LaneStalls, Stalls};
 
 /// A turn is over after this many events or batches, if other lanes wait for the permit or another process owns the partition.
 const TURN_EVENTS_MAX: u32 = 64;
@@ -58,12 +59,20 @@ pub struct WorkerContext {
     /// Set at shutdown. No attempt may start after that.
     pub draining: AtomicBool,
     pub predecessors: Predecessors,
+    pub stalls: Stalls,
     pub batches: BatchBudget,
     pub large_events: LargeEvents,
     pub delays: Arc<Delays>,
     /// `None` if the process makes no probes.
     pub judge: Option<Arc<Judge>>,
     pub postponed: PostponedLanes,
+}
+
+impl WorkerContext {
+    /// Whether an operator has paused all deliveries. No attempt may start then.
+    pub fn is_paused(&self) -> bool {
+        self.components.store.interventions().is_paused()
+    }
 }
 
 /// The state in which a worker left its lane.
@@ -82,7 +91,16 @@ pub enum Yielded {
 pub async fn work(context: &WorkerContext, slot: &AttemptSlot, lease: Box<Lease>, requested_at: Duration) -> Yielded {
     let lane = lease.lane.clone();
     let mut predecessor_ended_at = context.predecessors.get(&lane);
-    let yielded = deliver(context, slot, lease, requested_at, &mut predecessor_ended_at).await;
+    let store = &*context.components.store;
+    let mut stalls = context.stalls.take(store, &lease).await;
+    stalls.begin(&lease, lease.due_ms.unwrap_or_else(|| context.components.clock.unix_ms()));
+    let yielded = deliver(context, slot, lease, requested_at, &mut predecessor_ended_at, &mut stalls).await;
+    let is_mine = context.members.is_mine(Partition::of(&lane.workspace, context.partitions));
+    if yielded != Yielded::NothingToDo && (!is_mine || context.draining.load(Ordering::Relaxed)) {
+        stalls.pass_on(store, &lane).await;
+    } else if predecessor_ended_at.is_some() || stalls.is_stalled() {
+        context.stalls.keep(lane.clone(), stalls);
+    }
     context.predecessors.set(lane, predecessor_ended_at);
     yielded
 }
@@ -93,6 +111,7 @@ async fn deliver(
     mut lease: Box<Lease>,
     mut requested_at: Duration,
     predecessor_ended_at: &mut Option<Duration>,
+    stalls: &mut LaneStalls,
 ) -> Yielded {
     let clock = &context.components.clock;
     let turn_started_at = clock.monotonic();
@@ -102,7 +121,9 @@ async fn deliver(
             lease.read_ahead = ReadAhead::default();
         }
         let event = &lease.event;
-        let skip = event.skip_reason(&lease.config);
+        let interventions = context.components.store.interventions();
+        let is_recalled = !event.is_erased() && interventions.is_recalled(&lease.lane.workspace, event);
+        let skip = if is_recalled { Some(SkipReason::Recalled) } else { event.skip_reason(&lease.config) };
         let large_bytes = if skip.is_none() { large_events::bytes_of(&lease) } else { None };
         let memory = large_bytes.and_then(|bytes| context.large_events.try_begin(&lease.lane, bytes));
         if let Some(bytes) = large_bytes
@@ -124,12 +145,16 @@ async fn deliver(
             }
         }
         let (batch, _reserved_bytes) = match lease.config.batch.filter(|_| skip.is_none()) {
-            Some(limits) => Some(context.batches.fill(&*context.components.store, &lease, limits).await).unzip(),
+            Some(limits) => {
+                Some(context.batches.fill(&*context.components.store, &lease, limits, &interventions).await).unzip()
+            }
             None => (None, None),
         };
         let now = clock.monotonic();
         let is_late = now.saturating_sub(requested_at) > BEGIN_WITHIN;
-        if context.draining.load(Ordering::Relaxed) || is_late {
+        // A recall that came while this worker has waited for the store may cover the head or its batch.
+        let is_outdated = context.components.store.interventions().version != interventions.version;
+        if context.draining.load(Ordering::Relaxed) || is_late || is_outdated || interventions.is_paused() {
             return give_back(context, &lease).await;
         }
         let handled = match skip {
@@ -145,6 +170,7 @@ async fn deliver(
             },
         };
         events += 1;
+        stalls.end(millis(handled.signed_at));
 
         let turn_time = handled.ended_at.saturating_sub(turn_started_at);
         let is_turn_over = events >= TURN_EVENTS_MAX || turn_time > TURN_TIME_MAX;
@@ -153,7 +179,10 @@ async fn deliver(
         let must_yield = is_turn_over && (is_contended || !context.members.is_mine(partition));
         let takes_next = !(slot.is_slow() || must_yield || context.draining.load(Ordering::Relaxed));
         requested_at = clock.monotonic();
-        let commit = commit_of(&lease, &handled, takes_next, &context.policy);
+        let mut commit = commit_of(&lease, &handled, takes_next, &context.policy);
+        if commit.row.status == Some(429) {
+            commit.is_host_busy = interventions.busy_until_ms(&lease.config.url, clock.unix_ms()).is_some();
+        }
         let pool = commit.pool_after(lease.pool);
         let is_split = commit.row.is_split();
         let committed = context.commits.commit(partition, commit, handled.ended_at).await;
@@ -164,12 +193,16 @@ async fn deliver(
             committed: &committed,
             is_split,
             predecessor_ended_at: *predecessor_ended_at,
+            stalls,
         }
         .emit();
         let is_empty = matches!(committed.next_step, NextStep::Idle | NextStep::Lost | NextStep::Gone);
         *predecessor_ended_at = (!is_empty).then_some(handled.ended_at_unix);
         match committed.next_step {
-            NextStep::Next(next_lease) => lease = next_lease,
+            NextStep::Next(next_lease) => {
+                lease = next_lease;
+                stalls.begin(&lease, millis(handled.ended_at_unix));
+            }
             NextStep::Ready => return Yielded::Ready,
             NextStep::Waiting { wait, .. } => return Yielded::Waiting(pool, wait),
             NextStep::Idle | NextStep::Held | NextStep::Lost | NextStep::Gone => return Yielded::NothingToDo,

@@ -62,6 +62,7 @@ pub struct FurtherBack {
 impl Reader<'_> {
     /// Plans a replay of the events that match a filter, wherever they are kept.
     pub async fn plan_replay(&self, endpoint: &Endpoint, filter: &ReplayFilter) -> Result<ReplayPlan, Error> {
+        let filter = &self.without_recalled(filter);
         let extent = self.extent().await;
         let archive_begins_ms = match &extent {
             Ok(Some(extent)) => Some(extent.since_ms),
@@ -78,6 +79,7 @@ impl Reader<'_> {
 
     /// Plans a replay from the sources that its filter names.
     pub async fn plan_from(&self, endpoint: &EndpointId, filter: &ReplayFilter) -> store::Result<ReplayPlan> {
+        let filter = &self.without_recalled(filter);
         if filter.archive {
             return self.plan_from_archive(endpoint, filter).await;
         }
@@ -117,6 +119,13 @@ impl Reader<'_> {
             }
             _ => end_ms,
         })
+    }
+
+    /// The filter with the recalls that concern it.
+    pub fn without_recalled(&self, filter: &ReplayFilter) -> ReplayFilter {
+        let mut recalls = self.parts.store.interventions().recalls.clone();
+        recalls.retain(|recall| recall.applies_to(self.workspace) && recall.until_ms > filter.period().start);
+        ReplayFilter { recalls, ..filter.clone() }
     }
 
     async fn stored_plan(

@@ -255,6 +255,7 @@ fn new_row(id: EventId, event_type: EventType, at_ms: u64) -> LoggedEvent {
         id,
         event_type,
         at_ms,
+        waited_ms: 0,
         body,
         contact: None,
         traceparent: None,

@@ -62,6 +62,8 @@ pub(super) struct Decoder<'a> {
     pub(super) event_bytes_max: usize,
     pub(super) partitions: u16,
     pub(super) traces: &'a dyn Traces,
+    /// Unix milliseconds.
+    pub(super) now_ms: u64,
 }
 
 /// Events in the order of their queue.
@@ -96,6 +98,8 @@ pub(super) struct Cost {
 struct PreparedEvent {
     event: Event,
     partition: Partition,
+    /// Unix milliseconds.
+    published_ms: u64,
     /// Set if the store refuses only this event.
     rejection: Option<Rejection>,
     /// Present if the event is traced.
@@ -254,11 +258,13 @@ impl Decoder<'_> {
         }
         let partition = Partition::of(&event.workspace, self.partitions);
         let (maybe_stored, filtered, result) = (message.redelivered.into(), AtomicUsize::new(0), OnceLock::new());
+        let published_ms = message.published_ms(self.now_ms);
         Some(Item {
             message,
             prepared: PreparedEvent {
                 event,
                 partition,
+                published_ms,
                 rejection: None,
                 span,
                 maybe_stored,

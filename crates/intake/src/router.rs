@@ -596,6 +596,7 @@ impl Router {
             event_bytes_max: self.options.event_bytes_max,
             partitions: self.options.partitions,
             traces: self.telemetry.traces(),
+            now_ms: self.clock.unix_ms(),
         }
     }
 }

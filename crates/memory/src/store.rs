@@ -18,6 +18,7 @@ mod append;
 mod audit;
 mod ephemeral;
 mod erasure;
+mod interventions;
 mod journal;
 mod lease;
 mod maintenance;

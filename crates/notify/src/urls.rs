@@ -47,7 +47,10 @@ impl NotificationChannel for UrlChannel {
         let text = self.writer.text(notice).await.map_err(SendFailure::of_store)?;
         let post = NoticePost {
             id: notice.id.clone(),
-            kind: notice.kind.as_str().to_owned(),
+            kind: notice
+                .audit
+                .as_ref()
+                .map_or_else(|| notice.kind.as_str().to_owned(), |it| outcome::routing_key(it.action)),
             title: text.subject,
             text: text.text.split(FOOTER).next().unwrap_or_default().to_owned(),
             link: text.link,

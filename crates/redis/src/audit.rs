@@ -23,8 +23,9 @@ impl AuditStore for RedisStore {
     async fn record_audit(&self, workspace: Option<&WorkspaceId>, entry: &AuditEntry) -> Result<()> {
         let workspace = log_of(workspace);
         let is_read = entry.action == AuditAction::PayloadRead;
-        let call = self
-            .workspace_call(&workspace, &RecordAudit { id: entry.id.clone(), entry: to_json(entry).into(), is_read });
+        let is_for_owner = entry.action.is_for_owner();
+        let record = RecordAudit { id: entry.id.clone(), entry: to_json(entry).into(), is_read, is_for_owner };
+        let call = self.workspace_call(&workspace, &record);
         self.run_change(StoreOperation::RecordAudit, self.partition(&workspace), &call).await
     }
 

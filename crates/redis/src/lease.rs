@@ -181,7 +181,7 @@ impl RedisStore {
         cached: &mut Option<CachedConfig>,
         reply: ClaimReply,
     ) -> Result<Claim> {
-        let ClaimReply { result, lease, metadata, body, shared_body, config, routing_version, wait_ms } = reply;
+        let ClaimReply { result, lease, metadata, body, shared_body, config, routing_version, wait_ms, due_ms } = reply;
         match result {
             ClaimCode::Held => return Ok(Claim::Held),
             ClaimCode::Unavailable => return Ok(Claim::Unavailable),
@@ -201,7 +201,7 @@ impl RedisStore {
             }
         };
         let lease = lease.into_lease(&request.lane, request.token, config, Arc::new(event), ReadAhead::default());
-        Ok(Claim::Leased(Box::new(lease)))
+        Ok(Claim::Leased(Box::new(Lease { due_ms, ..lease })))
     }
 
     /// Reads a configuration that a script has returned for a lane.
@@ -274,6 +274,7 @@ impl LeaseReply {
             event,
             config,
             has_more: self.waiting_events > 1,
+            due_ms: None,
             read_ahead,
         }
     }

@@ -68,6 +68,7 @@ mod ephemeral;
 mod failures;
 mod identity;
 mod inspect;
+mod interventions;
 mod journal;
 mod lanes;
 mod lease;
@@ -117,6 +118,7 @@ use self::identity::Identities;
 pub use self::identity::adoption::Adoption;
 pub use self::identity::survey::{Survey, survey};
 pub use self::inspect::{MissingSettings, inspect, missing_settings};
+use self::interventions::KnownInterventions;
 use self::maintenance::borrowing::LimitReadings;
 use self::membership::format::Registration;
 pub use self::open::Options;
@@ -139,6 +141,7 @@ pub struct RedisStore {
     partitions: u16,
     encryption: Encryption,
     registration: Registration,
+    known_interventions: Arc<KnownInterventions>,
     identities: Arc<Identities>,
     /// Whether one call may use the keys of several partitions.
     spans_partitions: bool,

@@ -11,11 +11,12 @@ use recadero_core::settings::policy::Policy;
 use recadero_core::store::{Result, StoreError};
 
 use crate::admin::writers::Writers;
-use crate::connection::reply::{array, array_of, string};
-use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks};
+use crate::connection::reply::{array, array_of, optional_string, string};
+use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks, store_error};
 use crate::durability::{Check, Durability};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
 use crate::identity::Identities;
+use crate::interventions::KnownInterventions;
 use crate::membership::format::{Registration, StoredFormat};
 use crate::replication::Replication;
 use crate::replication::watch;
@@ -91,6 +92,7 @@ impl RedisStore {
         let connector = Connector::parse(&options.url, options.access)?.renewing(renewal);
         let (connector, mut connection) = connector.open().await?;
         let address = connection.address().to_owned();
+        let known_interventions = Arc::new(KnownInterventions::default());
         let checks = async {
             server_checks::check_eviction_policy(&mut connection).await?;
             check_stored_keys(&mut connection, &keys, &encryption).await?;
@@ -112,6 +114,11 @@ impl RedisStore {
             check_stored_keys(&mut connection, &keys, &encryption).await?;
             let (channel, channels) = (keys.ready_channel(UNUSED_DELIVERER), keys.all());
             permissions::warn_if_missing(&connector, &mut connection, &channel, &channels).await?;
+            // A process that starts during a pause must not deliver before its first heartbeat.
+            let mut read = redis::cmd("HGET");
+            read.arg(keys.meta()).arg("interventions");
+            let stored = optional_string(connection.send(&read).await.map_err(store_error)?)?;
+            known_interventions.update(stored.unwrap_or_default())?;
             let all_partitions = keys.all_partitions(options.partitions);
             Ok((format, server_checks::accepts_all_keys(&mut connection, &all_partitions).await?))
         };
@@ -127,6 +134,7 @@ impl RedisStore {
             keys,
             connections,
             registration: Registration::new(format, client_name, &telemetry),
+            known_interventions,
             identities: Arc::new(Identities::new(options.partitions)),
             spans_partitions,
             replication,

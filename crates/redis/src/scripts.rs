@@ -75,7 +75,7 @@ pub(crate) struct Declarations {
 /// The name of a script's file, and the script.
 pub(crate) type Listed = (&'static str, fn() -> &'static Script);
 
-const SUBJECTS: [&[Listed]; 17] = [
+const SUBJECTS: [&[Listed]; 18] = [
     crate::admin::scripts::ALL,
     crate::append::scripts::ALL,
     crate::audit::scripts::ALL,
@@ -86,6 +86,7 @@ const SUBJECTS: [&[Listed]; 17] = [
     crate::journal::scripts::ALL,
     crate::lease::scripts::ALL,
     crate::maintenance::scripts::ALL,
+    crate::interventions::scripts::ALL,
     crate::membership::scripts::ALL,
     crate::migrate::scripts::ALL,
     crate::outbox::scripts::ALL,

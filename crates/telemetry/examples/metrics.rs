@@ -15,5 +15,5 @@ fn main() -> io::Result<()> {
     metrics.record(&TelemetryEvent::Queue { name: "recadero.events.0", ready: 0, lag: Duration::ZERO });
     metrics.record(&TelemetryEvent::Request { method: "GET", route: "other", status: 404, duration: Duration::ZERO });
     metrics.record(&TelemetryEvent::Census { census: Default::default() });
-    io::stdout().write_all(&metrics.render())
+    io::stdout().write_all(&metrics.render_all())
 }

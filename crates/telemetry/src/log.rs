@@ -379,6 +379,8 @@ impl Sink for LogSink {
             | TelemetryEvent::PacedEndpoints { .. }
             | TelemetryEvent::Gauges { .. }
             | TelemetryEvent::EgressOutages { .. }
+            | TelemetryEvent::FirstAttempt { .. }
+            | TelemetryEvent::Pause { .. }
             | TelemetryEvent::PartitionsPolled { .. }
             | TelemetryEvent::ArchiveBacklog { .. }
             | TelemetryEvent::ArchivedBacklogs { .. }

@@ -17,6 +17,7 @@ mod process;
 mod servers;
 mod stored_data;
 
+use prometheus::proto::MetricFamily;
 use prometheus::{
     Encoder, Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Registry,
     TextEncoder,
@@ -32,7 +33,7 @@ use recadero_core::reporting::notice::{Channel, DisableReason, DropReason};
 use recadero_core::settings::subscription::SkipReason;
 
 use self::archive::ArchiveMetrics;
-use self::buckets::{ATTEMPT_BUCKETS, LATENCY_BUCKETS, REQUEST_BUCKETS, STORE_BUCKETS};
+use self::buckets::{ATTEMPT_BUCKETS, DELAY_BUCKETS, LATENCY_BUCKETS, REQUEST_BUCKETS, STORE_BUCKETS};
 use self::by_event_type::ByEventType;
 use self::egress::EgressMetrics;
 use self::factory::{Factory, options};
@@ -79,6 +80,9 @@ pub struct Metrics {
     postponed: Vec<(Shortage, IntCounter)>,
     /// Of events that did not have to wait for their receiver, and of those that had to.
     latency: [Histogram; 2],
+    first_attempt_delay: Histogram,
+    platform_delay: Histogram,
+    paused: IntGauge,
     inflight: IntGaugeVec,
     inflight_max: IntGaugeVec,
     dropped: Vec<(DropReason, IntCounter)>,
@@ -139,6 +143,14 @@ impl Metrics {
                  retry or a disabled endpoint. Otherwise this is Recadero's own latency plus one response",
             &["queued"],
             &LATENCY_BUCKETS,
+        );
+        let first_attempt_delay = make.histograms(
+            "first_attempt_delay_seconds",
+            "Time from publishing an event to its first attempt, without resent events. The share platform is the \
+                 part that was not spent waiting for the receiver. The time in RabbitMQ is known in full only for messages \
+                 with the header timestamp_in_ms",
+            &["share"],
+            &DELAY_BUCKETS,
         );
         let dropped = make.counters(
             "events_dropped_total",
@@ -208,6 +220,9 @@ impl Metrics {
             batches_split: make.counter("batches_split_total", "Failed batches that a smaller one replaces"),
             postponed: Shortage::ALL.map(|kind| (kind, postponed.with_label_values(&[kind.as_str()]))).to_vec(),
             latency: QUEUED.map(|queued| latency.with_label_values(&[queued])),
+            first_attempt_delay: first_attempt_delay.with_label_values(&["total"]),
+            platform_delay: first_attempt_delay.with_label_values(&["platform"]),
+            paused: make.gauge("deliveries_paused", "1 while an operator has paused all deliveries. Take the maximum over processes"),
             inflight: make.gauges("deliveries_inflight", "Attempts in progress: permits in use", "pool"),
             inflight_max: make.gauges("deliveries_inflight_max", "Permits for attempts", "pool"),
             skipped: SkipReason::ALL.map(|reason| (reason, skipped.with_label_values(&[reason.as_str()]))).to_vec(),
@@ -326,16 +341,28 @@ impl Metrics {
         InflightPool::ALL.iter().map(|pool| self.inflight.with_label_values(&[pool.as_str()]).get()).sum()
     }
 
-    /// The metrics in Prometheus' text format.
+    /// The metrics in Prometheus' text format. A gauge is left out unless this process measures it.
     pub fn render(&self) -> Vec<u8> {
-        self.process.update();
-        let mut text = Vec::new();
-        let mut families = self.registry.gather();
-        self.freshness.remove_outdated(&mut families);
-        let encoded = TextEncoder::new().encode(&families, &mut text);
-        encoded.expect("writing to memory does not fail");
-        text
+        let mut families = self.gather();
+        self.freshness.remove_unmeasured(&mut families);
+        encode(&families)
     }
+
+    /// The same with all gauges, for their reference.
+    pub fn render_all(&self) -> Vec<u8> {
+        encode(&self.gather())
+    }
+
+    fn gather(&self) -> Vec<MetricFamily> {
+        self.process.update();
+        self.registry.gather()
+    }
+}
+
+fn encode(families: &[MetricFamily]) -> Vec<u8> {
+    let mut text = Vec::new();
+    TextEncoder::new().encode(families, &mut text).expect("writing to memory does not fail");
+    text
 }
 
 impl Sink for Metrics {
@@ -373,6 +400,11 @@ impl Sink for Metrics {
             }
             // Skipped events have their own telemetry event.
             TelemetryEvent::Attempted { outcome: Outcome::Skipped(_), .. } => {}
+            TelemetryEvent::FirstAttempt { delay, platform_delay } => {
+                self.first_attempt_delay.observe(delay.as_secs_f64());
+                self.platform_delay.observe(platform_delay.as_secs_f64());
+            }
+            TelemetryEvent::Pause { is_paused } => self.paused.set(i64::from(*is_paused)),
             TelemetryEvent::BatchSent { batch, split, .. } => {
                 self.batches.inc();
                 self.batch_events.inc_by(batch.events.into());

@@ -17,6 +17,7 @@ texts! {
                 Occasion::Gone => { en: "Webhook disabled", es: "Webhook deshabilitado" }
                 Occasion::Manual => { en: "Webhook disabled manually", es: "Webhook deshabilitado manualmente" }
                 Occasion::Recovered => { en: "Webhook enabled again", es: "Webhook habilitado de nuevo" }
+                Occasion::HostRecovered => { en: "Webhook outage is over", es: "La caída del webhook ha terminado" }
                 Occasion::QuotaWarning => { en: "Webhook failing", es: "Webhook con fallos" }
                 Occasion::Certificate => {
                     en: "Client certificate expires soon",
@@ -63,6 +64,12 @@ texts! {
                          again, it accepted an event on {at}, and we have enabled it.",
                     es: "Este webhook de {workspace} vuelve a funcionar. Estaba deshabilitado por fallos de entrega. \
                          Lo probamos de nuevo, aceptó un evento el {at} y lo hemos habilitado.",
+                }
+                Occasion::HostRecovered => {
+                    en: "The service that hosts this webhook in {workspace} had an outage, which is over. The webhook is \
+                         enabled, and we are sending the events that it missed. You do not need to do anything.",
+                    es: "El servicio que aloja este webhook de {workspace} sufrió una caída, que ya ha terminado. El webhook \
+                         está habilitado y estamos enviando los eventos que no recibió. No tienes que hacer nada.",
                 }
                 Occasion::QuotaWarning => {
                     en: "{failures} delivery attempts to this webhook in {workspace} failed within {window}. If there \

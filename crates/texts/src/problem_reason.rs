@@ -87,6 +87,8 @@ pub enum ProblemReason {
     },
     /// The event is waiting for an attempt, so it cannot be resent.
     EventWaiting,
+    /// The platform has withdrawn the event.
+    EventRecalled,
     /// The endpoint's backlog continues in the archive, so no single event can be resent.
     ResendMustWait,
     /// A stricter retention would delete events that wait in the archive.

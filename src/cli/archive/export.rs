@@ -16,6 +16,7 @@ use crate::input::flags;
 const EXAMPLES: &str = "\
 Examples:
   recadero archive export --since 24h > last-day.ndjson
+  recadero archive export --since yesterday --until today --no-payloads > usage.ndjson
   recadero archive export --since 2026-01-27 --until 2026-01-28 --workspace acme | gzip > acme.ndjson.gz";
 
 /// Write the events and attempts of a period as NDJSON
@@ -54,6 +55,9 @@ pub struct Options {
     /// Only this workspace
     #[arg(long, value_name = "ID", value_parser = parse_workspace)]
     workspace: Option<WorkspaceId>,
+    /// Leave out what customers and receivers have written: `payload`, `response_excerpt` and `response_headers`
+    #[arg(long)]
+    no_payloads: bool,
     #[command(flatten)]
     data: StoredDataOptions,
 }
@@ -98,7 +102,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
             progress.report(|| {
                 format!("{} so far; {} of {} partitions", totals.text(), totals.partitions, settings.partitions)
             });
-            write_record(&mut output, record, &mut totals)
+            write_record(&mut output, record, !options.no_payloads, &mut totals)
         };
         let exported = archive.export(&selection, &mut sink).await;
         match exported.and_then(|()| Ok(output.flush()?)) {
@@ -117,7 +121,12 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     })
 }
 
-fn write_record(output: &mut impl Write, record: Exported<'_>, totals: &mut Totals) -> io::Result<()> {
+fn write_record(
+    output: &mut impl Write,
+    record: Exported<'_>,
+    with_payloads: bool,
+    totals: &mut Totals,
+) -> io::Result<()> {
     let line = match record {
         Exported::Event { workspace, event } => {
             totals.events += 1;
@@ -128,7 +137,10 @@ fn write_record(output: &mut impl Write, record: Exported<'_>, totals: &mut Tota
                 "event_type": event.event_type,
                 "received_at": rfc3339(event.at_ms),
             });
-            return write_with_payload(output, &head, &event.body);
+            if with_payloads {
+                return write_with_payload(output, &head, &event.body);
+            }
+            head
         }
         Exported::Attempt { workspace, endpoint, attempt } => {
             totals.attempts += 1;
@@ -136,6 +148,10 @@ fn write_record(output: &mut impl Write, record: Exported<'_>, totals: &mut Tota
             if let (Value::Object(line), Value::Object(fields)) = (&mut line, json!(AttemptView::stored(attempt))) {
                 // It depends on settings that the command does not know.
                 line.extend(fields.into_iter().filter(|(name, _)| name != "explanation"));
+                if !with_payloads {
+                    // A response can repeat the payload.
+                    line.retain(|name, _| name != "response_excerpt" && name != "response_headers");
+                }
             }
             line
         }

@@ -209,6 +209,7 @@ async fn deliver(event: &Record, workspace: &WorkspaceId, listener: &Listener) -
             if let Some(signature) = &listener.signature {
                 signature.for_url(forwarder.url().as_str()).add_headers(&mut headers, workspace, &input);
             }
+            headers::add_workspace(&mut headers, workspace);
             match warning_if_slow(&id, forwarder.post(headers.clone(), body.clone())).await {
                 Ok(status) => answer = Some(status),
                 Err(error) if error.is_connect() || (is_closed_early(&error) && repeats < REPEATS_MAX) => {

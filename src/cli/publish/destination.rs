@@ -6,6 +6,7 @@ use anyhow::{anyhow, bail};
 use recadero_amqp::AmqpPublisher;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::messaging::publisher::{OutgoingMessage, Publisher};
+use recadero_core::process::clock::Clock;
 use reqwest::StatusCode;
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use serde_json::Value;
@@ -61,6 +62,7 @@ impl Destination {
             Self::RabbitMq { publisher, exchange } => {
                 let message = |Event { event_type, id, body }| {
                     OutgoingMessage::event(exchange, workspace, &event_type, Some(&id), body)
+                        .published_at(Clock::system().unix_ms())
                 };
                 let messages: Vec<_> = events.into_iter().map(message).collect();
                 let count = messages.len();

@@ -140,6 +140,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("max-slow", &["0"], &["1000001"]),
     ("backlog-max-events", &["1"], &["0"]),
     ("backlog-max-bytes", &["64MiB", "1", "2GiB", "1024GiB"], &["0", "-1", "1025GiB", "99999999999GiB"]),
+    ("workspace-header", &["true", "false"], &["sometimes"]),
     ("backlog-borrow", &["true", "false"], &["sometimes"]),
     ("redis-max-memory", &["1MiB", "4GiB"], &["0", "4096", "-1", "80%"]),
     ("evict-behind", &["true", "false"], &["sometimes"]),

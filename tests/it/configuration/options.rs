@@ -109,6 +109,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("dropped-max-events", &["-1"]),
     ("dropped-retention", &["0s"]),
     ("log-attempts", &["0"]),
+    ("workspace-header", &["yes"]),
     ("backlog-borrow", &["yes"]),
     ("redis-max-memory", &["4096", "80%"]),
     ("log-events", &["-1", "1000001"]),

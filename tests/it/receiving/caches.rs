@@ -98,6 +98,7 @@ fn lease(endpoint: &str, config: Config) -> Lease {
         contact: None,
         traceparent: None,
         at_ms: 0,
+        waited_ms: 0,
         resend: false,
         original_seq: None,
         first_at_ms: None,
@@ -114,6 +115,7 @@ fn lease(endpoint: &str, config: Config) -> Lease {
         event: Arc::new(event),
         config: Arc::new(config),
         has_more: false,
+        due_ms: None,
         read_ahead: ReadAhead::default(),
     }
 }

@@ -59,6 +59,7 @@ source is sent byte for byte. Besides the headers of its webhook, a delivery has
 - `User-Agent`: `Recadero/` and the version, unless the operator has chosen another
 - `X-Webhook-Attempt`: the number of the attempt, from 1
 - `X-Webhook-Sequence`: the number of the event at its endpoint, which needs 64 bits. Test events have none.
+- `X-Webhook-Workspace`: the id of the workspace, unless the operator has turned that off. It is not signed.
 - `X-Webhook-Resend`: `true`, only on resent events
 - `X-Webhook-Event-Id`: the id of the event, only if it has a dot. Standard Webhooks separates the signed parts with \
 dots, so `webhook-id` is then `msg_` and the first 32 hexadecimal digits of the SHA-256 of the id.

@@ -44,8 +44,11 @@ impl Service {
         next_question_ms.store(at_ms + ASK_INTERVAL_MS, Ordering::Relaxed);
     }
 
-    /// Whether an outage on the platform's side delays an endpoint that was just read.
+    /// Whether a pause or an outage on the platform's side delays an endpoint that was just read.
     pub(crate) fn is_postponed(&self, endpoint: &Endpoint) -> bool {
+        if self.are_deliveries_paused() {
+            return endpoint.backlog_events > 0;
+        }
         let is_outage = millis(self.clock.monotonic()) < self.egress_outage.shown_until_ms.load(Ordering::Relaxed);
         is_outage && endpoint.is_overdue(self.now_ms())
     }

@@ -55,7 +55,7 @@ pub struct AttemptView {
     /// The HTTP status code of the response. Null if there was no response.
     pub status: Option<u16>,
     /// Why the attempt failed: `timeout`, `dns`, `connect`, `tls`, `protocol`, `status`, `blocked` or `auth`. Why the
-    /// event was skipped: `unsubscribed` or `erased`. A host name with a private address has `dns`, as if it did not
+    /// event was skipped: `unsubscribed`, `erased` or `recalled`. A host name with a private address has `dns`, as if it did not
     /// exist.
     pub reason: Option<&'static str>,
     /// The first KiB of the response body. For a failed attempt without a response body, this is the `detail`. Text is
@@ -282,7 +282,7 @@ impl ReachView {
         ("status" = Option<String>, Query, nullable = false, pattern = "^([1-5]xx|[1-5][0-9][0-9])?$",
             description = "Only return attempts with this HTTP status, such as `404`, or a class of them, such as `5xx`."),
         ("reason" = Option<String>, Query, nullable = false,
-            pattern = "^(timeout|dns|connect|tls|protocol|status|blocked|auth|unsubscribed|erased)?$",
+            pattern = "^(timeout|dns|connect|tls|protocol|status|blocked|auth|unsubscribed|erased|recalled)?$",
             description = "Only return attempts that failed, or events that were skipped, for this reason."),
         ("event_type" = Option<String>, Query, nullable = false,
             description = "Only return attempts for events of this type."),

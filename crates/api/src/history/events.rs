@@ -165,6 +165,9 @@ pub fn visible_headers(
     }
     let mut headers = reconstructed_headers::headers(signature, endpoint, attempt, event, &config);
     headers.extend(policy.user_agent.clone().map(|agent| (axum::http::header::USER_AGENT, agent)));
+    if let Some(workspace) = workspace.filter(|_| policy.workspace_header) {
+        recadero_core::webhook::headers::add_workspace(&mut headers, workspace);
+    }
     let custom = signature.map(|(signature, _)| signature.header().name.clone());
     for signature in [X_WEBHOOK_SIGNATURE, WEBHOOK_SIGNATURE].into_iter().chain(custom) {
         if let Some(value) = headers.get_mut(signature).filter(|_| !may_write) {
@@ -251,6 +254,7 @@ impl Service {
         endpoint: &EndpointId,
         event: EventId,
     ) -> Result<(), Problem> {
+        self.require_not_recalled(workspace, endpoint, &event).await?;
         let sources = self.history(workspace).stored_resend(endpoint, &event).await?;
         if !self.resend_stored(workspace, endpoint, &event, &sources).await? {
             // An event that is waiting or being delivered has a payload as well.
@@ -264,6 +268,25 @@ impl Service {
             }
         }
         self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count: 1, event_id: Some(&event) });
+        Ok(())
+    }
+
+    /// Refuses an event that a worker would only withdraw.
+    async fn require_not_recalled(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<(), Problem> {
+        let interventions = self.store.interventions();
+        if !interventions.recalls.iter().any(|recall| recall.applies_to(workspace)) {
+            return Ok(());
+        }
+        let located = self.event(workspace, endpoint, event).await?.and_then(|(located, _)| located);
+        if located.is_some_and(|located| interventions.is_recalled(workspace, &located.event)) {
+            let detail = "the platform has withdrawn this event, so it is not sent again";
+            return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::EventRecalled));
+        }
         Ok(())
     }
 

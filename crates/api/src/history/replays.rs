@@ -338,8 +338,9 @@ impl Service {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         IdempotencyKey(key): &IdempotencyKey,
-        mut filter: ReplayFilter,
+        filter: ReplayFilter,
     ) -> Result<Replay, Problem> {
+        let mut filter = self.history(workspace).without_recalled(&filter);
         let id = Uuid::new_v4().simple().to_string();
         let last = self.store.replay(workspace, endpoint).await?;
         let mut created_ms = self.now_ms();
@@ -420,7 +421,7 @@ impl Service {
     }
 
     /// Plans a replay from the sources that have its events. Fails if the archive may have more, and cannot be read.
-    async fn plan_from_any_source(
+    pub(crate) async fn plan_from_any_source(
         &self,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,

@@ -175,7 +175,8 @@ impl Service {
         let event = decode(&published, types, self.event_bytes_max).map_err(invalid_event)?;
         limiter.check(self, workspace, &event.event_type).await?;
         // The original body: with the id added, it could be larger than the limit.
-        let mut message = OutgoingMessage::event(&self.exchange, workspace, &event.event_type, Some(&event.id), body);
+        let mut message = OutgoingMessage::event(&self.exchange, workspace, &event.event_type, Some(&event.id), body)
+            .published_at(self.now_ms());
         if let Some(contact) = contact {
             message = message.with_header(CONTACT_HEADER, contact);
         }

@@ -5,6 +5,7 @@
 use axum::extract::{FromRequestParts, RawPathParams};
 use axum::http::request::Parts;
 use recadero_core::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
+use recadero_core::parsing::host::{HOST_RULE, HostPattern};
 use recadero_core::reporting::notice::Channel;
 use utoipa::IntoParams;
 
@@ -109,6 +110,41 @@ impl<S: Send + Sync> FromRequestParts<S> for StaffTokenPath {
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         path_parameter(parts, state, "id").await.map(Self)
+    }
+}
+
+/// The id of a recall in the path. It does not have to exist.
+#[derive(IntoParams)]
+#[into_params(names("id"), parameter_in = Path)]
+pub struct RecallPath(
+    /// The id of the recall.
+    #[param(pattern = "^rcl_[0-9a-f]{32}$")]
+    pub String,
+);
+
+impl<S: Send + Sync> FromRequestParts<S> for RecallPath {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        path_parameter(parts, state, "id").await.map(Self)
+    }
+}
+
+/// The host in the path.
+#[derive(IntoParams)]
+#[into_params(names("host"), parameter_in = Path)]
+pub struct HostPath(
+    /// A host such as `hooks.example.com`, or all hosts below a domain: `*.example.com`. It can have a port.
+    #[param(value_type = String)]
+    pub HostPattern,
+);
+
+impl<S: Send + Sync> FromRequestParts<S> for HostPath {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let host = HostPattern::parse(&path_parameter(parts, state, "host").await?);
+        host.map(Self).ok_or_else(|| Problem::with_field(Code::InvalidBody, "host", HOST_RULE))
     }
 }
 

@@ -190,6 +190,7 @@ pub fn sample_event(
         contact: None,
         traceparent: None,
         at_ms,
+        waited_ms: 0,
         resend: false,
         original_seq: None,
         first_at_ms: None,

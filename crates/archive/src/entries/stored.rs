@@ -72,6 +72,7 @@ impl StoredEvent {
             contact,
             traceparent,
             at_ms,
+            waited_ms: 0,
             resend: false,
             original_seq: None,
             first_at_ms: None,

@@ -38,6 +38,7 @@ pub async fn select(
         let QueuedEvent { id, event_type, contact, body, .. } = queued.clone();
         let event = Event { id, event_type, workspace: view.workspace.clone(), contact, traceparent: None, body };
         !event.body.is_empty()
+            && !filter.is_recalled(&event.event_type, queued.at_ms)
             && (filter.event_types.is_empty() || filter.event_types.contains(&event.event_type))
             && routing.lane_count(&event, archive.plans.of(&event.event_type)) > 0
     };

@@ -44,6 +44,8 @@ pub struct RequestContext {
     is_form: bool,
     /// Whether this is `recadero dev`, which has a page of its own.
     pub is_demo: bool,
+    /// Whether an operator has paused all deliveries.
+    pub is_paused: bool,
     /// Whether htmx requests a fragment of a page.
     pub is_htmx: bool,
     is_https: bool,
@@ -99,6 +101,7 @@ impl RequestContext {
             is_form: !request.method().is_safe(),
             session: None,
             is_demo: service.demo.is_some(),
+            is_paused: service.are_deliveries_paused(),
             demo_session: None,
             is_htmx: headers.contains_key("hx-request"),
             is_https,

@@ -18,6 +18,7 @@ pub fn label(texts: &Texts, row: &AttemptRow, timeout: Duration) -> String {
             failure(texts, FailureCause { reason, status: row.status }, row.timeout().unwrap_or(timeout))
         }
         Outcome::Skipped(SkipReason::Unsubscribed) => texts.outcome.unsubscribed.to_owned(),
+        Outcome::Skipped(SkipReason::Recalled) => texts.outcome.recalled.to_owned(),
         Outcome::Skipped(SkipReason::Erased) => texts.outcome.erased.to_owned(),
     }
 }

@@ -17,6 +17,8 @@ pub const X_WEBHOOK_ORIGINAL_SEQUENCE: HeaderName = HeaderName::from_static("x-w
 pub const X_WEBHOOK_RESEND: HeaderName = HeaderName::from_static("x-webhook-resend");
 /// `true` on test events, and on no delivery.
 pub const X_WEBHOOK_TEST: HeaderName = HeaderName::from_static("x-webhook-test");
+/// The id of the workspace. It is not signed.
+pub const X_WEBHOOK_WORKSPACE: HeaderName = HeaderName::from_static("x-webhook-workspace");
 /// The number of events in the body, only on batches.
 pub const X_WEBHOOK_BATCH: HeaderName = HeaderName::from_static("x-webhook-batch");
 /// The event's id, only if `webhook-id` is derived from it.

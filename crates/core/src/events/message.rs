@@ -22,6 +22,8 @@ pub const WORKSPACE_HEADER: &str = "workspace_id";
 pub const CONTACT_HEADER: &str = "contact_id";
 /// The header with the W3C trace context.
 pub const TRACEPARENT_HEADER: &str = "traceparent";
+/// The header with the time at which a message was published, in Unix milliseconds. RabbitMQ can add it.
+pub const PUBLISHED_HEADER: &str = "timestamp_in_ms";
 /// The header with the exchange that a message was published to, unless that is Recadero's own.
 pub const SOURCE_HEADER: &str = "recadero-source";
 /// The header that holds a rejected message's `user_id` property.
@@ -41,6 +43,9 @@ const ID_CHARS_MAX: usize = 128;
 
 /// The largest body in which the id of a rejected event is looked for, in bytes.
 const IDENTIFIED_BYTES_MAX: usize = 256 << 10;
+
+/// A time of publication that is longer ago than this, a year, has another unit.
+const PUBLISHED_AGE_MS_MAX: u64 = 365 * 24 * 60 * 60 * 1000;
 
 /// Up to this, a double has every integer.
 const EXACT_DOUBLE_MAX: f64 = ((1_u64 << f64::MANTISSA_DIGITS) - 1) as f64;
@@ -157,6 +162,13 @@ impl Message {
             Header::Integer(bytes) => usize::try_from(bytes).unwrap_or(usize::MAX),
             _ => self.body.len(),
         }
+    }
+
+    /// When the message was published, in Unix milliseconds. Without a plausible header, when it was received.
+    pub fn published_ms(&self, received_ms: u64) -> u64 {
+        let Header::Integer(published_ms) = self.header(PUBLISHED_HEADER) else { return received_ms };
+        let plausible = received_ms.saturating_sub(PUBLISHED_AGE_MS_MAX)..=received_ms;
+        u64::try_from(published_ms).ok().filter(|ms| plausible.contains(ms)).unwrap_or(received_ms)
     }
 
     /// About how much memory the message takes.

@@ -26,7 +26,7 @@ use crate::settings::policy::Policy;
 /// The store's clock may differ from the expected time by this much. A stored wait may exceed its limit by as much.
 pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
 
-/// How long nothing expires in a partition after its clock has jumped ahead.
+/// How long nothing expires in a partition after its clock has jumped ahead, or after a pause of deliveries.
 pub const EXPIRY_SUSPENSION_MS: u64 = HOUR_MS;
 
 /// The longest waits of lanes that a policy allows, in milliseconds. Those for a rate depend on the endpoint.

@@ -9,6 +9,7 @@
 //! It lasts four times as long as the delay: at least a minute, and at most an hour. These count as delays:
 //!
 //! - For 3 seconds or more, no deliverer has served the lanes that are ready to send.
+//! - An operator has paused all deliveries.
 //! - Attempts were postponed for lack of file descriptors or socket memory. A lack of DNS lookups or of ports does not
 //!   count.
 //! - Attempts were postponed in an egress outage, unless most workspaces were still served.

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use bytes::Bytes;
 
-use crate::events::message::{Properties, WORKSPACE_HEADER};
+use crate::events::message::{FieldValue, PUBLISHED_HEADER, Properties, WORKSPACE_HEADER};
 use crate::ids::{EventId, EventType, WorkspaceId};
 
 /// The default name of the topic exchange for events.
@@ -63,6 +63,13 @@ impl OutgoingMessage {
     #[must_use]
     pub fn with_header(mut self, name: &str, value: &str) -> Self {
         self.properties.headers.insert(name.to_owned(), value.into());
+        self
+    }
+
+    /// Adds the time of publication, in Unix milliseconds.
+    #[must_use]
+    pub fn published_at(mut self, at_ms: u64) -> Self {
+        self.properties.headers.insert(PUBLISHED_HEADER.to_owned(), FieldValue::Int64(at_ms.cast_signed()));
         self
     }
 

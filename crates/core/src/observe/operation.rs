@@ -64,6 +64,8 @@ names! {
         GiveBack = "give_back",
         /// Record that a deliverer is alive.
         Heartbeat = "heartbeat",
+        /// Read or change the pause, the recalls and the busy hosts.
+        Interventions = "interventions",
         /// Read what became of an endpoint's events.
         History = "history",
         /// Read how much waits for the archive.

@@ -194,6 +194,14 @@ pub enum TelemetryEvent<'a> {
         /// The time until the next attempt, if there is one.
         retry_in: Option<Duration>,
     },
+    /// The first attempt of an event that was not resent has begun after this time, from its publication if that is known.
+    FirstAttempt {
+        delay: Duration,
+        /// The part of it for which the receiver is not to blame.
+        platform_delay: Duration,
+    },
+    /// Whether an operator has paused all deliveries, as a heartbeat has found.
+    Pause { is_paused: bool },
     /// The outcome of a batch was recorded. Unless it was split, [`Self::Attempted`] follows for its first event, and for
     /// each other one that it has delivered.
     BatchSent {

@@ -59,8 +59,27 @@ names! {
         StaffTokenRevoked = "staff_token_revoked",
         /// An address for notices was confirmed.
         AddressConfirmed = "address_confirmed",
+        /// All deliveries were paused.
+        DeliveriesPaused = "deliveries_paused",
+        /// Deliveries were resumed.
+        DeliveriesResumed = "deliveries_resumed",
+        /// Events were recalled.
+        EventsRecalled = "events_recalled",
+        /// A recall was undone.
+        RecallUndone = "recall_undone",
+        /// The recovery of a host was started.
+        HostRecovered = "host_recovered",
+        /// The recovery of a host has enabled an endpoint, or resends its dropped events. Its owner is told.
+        EndpointRecovered = "endpoint_recovered",
     }
     with serde, all_as_slice, parse;
+}
+
+impl AuditAction {
+    /// Whether the notice about an entry also goes to the owner of its endpoint.
+    pub fn is_for_owner(self) -> bool {
+        self == Self::EndpointRecovered
+    }
 }
 
 names! {

@@ -237,7 +237,8 @@ impl Notice {
         match self.kind {
             NoticeKind::Disabled | NoticeKind::Warning => true,
             NoticeKind::Enabled => self.reason == EnableReason::Recovered.as_str(),
-            NoticeKind::Dropped | NoticeKind::Audit | NoticeKind::Confirmation => false,
+            NoticeKind::Audit => self.audit.as_ref().is_some_and(|entry| entry.action.is_for_owner()),
+            NoticeKind::Dropped | NoticeKind::Confirmation => false,
         }
     }
 }

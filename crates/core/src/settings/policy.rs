@@ -56,6 +56,8 @@ pub struct Policy {
     pub id_conflicts: IdConflicts,
     /// The header `User-Agent` of requests, instead of Recadero's.
     pub user_agent: Option<http::HeaderValue>,
+    /// Whether requests name their workspace in a header.
+    pub workspace_header: bool,
     /// The rules of the archive, if this process has one.
     pub archive: Option<ArchivePolicy>,
     /// Where e-mails send people in the platform.
@@ -282,6 +284,7 @@ impl Default for Policy {
             egress_controls: true,
             id_conflicts: IdConflicts::Reject,
             user_agent: None,
+            workspace_header: true,
             archive: None,
             recover_by_default: false,
             menu_path: MenuPath::default(),

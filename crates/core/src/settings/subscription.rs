@@ -27,6 +27,8 @@ names! {
         Unsubscribed = "unsubscribed",
         /// The data of the event's contact was erased, and with it the body.
         Erased = "erased",
+        /// The platform has withdrawn the event.
+        Recalled = "recalled",
     }
     with serde, all;
 }

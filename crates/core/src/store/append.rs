@@ -32,6 +32,9 @@ use crate::routing::route::{Routing, RoutingTable};
 use crate::security::sha256;
 use crate::settings::policy::Plans;
 
+/// A shorter wait in RabbitMQ is not stored with an event, so that it usually takes no memory.
+pub const WAIT_KEPT_FROM_MS: u64 = 100;
+
 /// Appends events to lanes.
 #[async_trait]
 pub trait AppendStore: Send + Sync {
@@ -127,6 +130,8 @@ pub struct Append {
     /// The publisher's W3C trace context.
     pub traceparent: Option<Arc<str>>,
     pub body: Bytes,
+    /// When RabbitMQ got the event or, if that is not known, when the router did. Unix milliseconds.
+    pub published_ms: Option<u64>,
     /// The version of the routing that determined `lanes`. Version 0 never matches, so it requests the current routing.
     pub routing_version: u64,
     /// One lane for each endpoint that subscribes to the event, within `part`. It may be empty.
@@ -185,6 +190,7 @@ impl Append {
             contact: event.contact,
             traceparent: event.traceparent.clone(),
             body: event.body.clone(),
+            published_ms: None,
             routing_version,
             lanes,
             part,
@@ -200,12 +206,14 @@ impl Append {
 
     /// The event as its lanes store it. `at_ms` is the time at which the store received it.
     pub fn queued_event(&self, at_ms: u64) -> QueuedEvent {
+        let waited_ms = self.published_ms.map_or(0, |published_ms| at_ms.saturating_sub(published_ms));
         QueuedEvent {
             id: self.id.clone(),
             event_type: self.event_type.clone(),
             contact: self.contact,
             traceparent: self.traceparent.clone(),
             at_ms,
+            waited_ms: if waited_ms >= WAIT_KEPT_FROM_MS { waited_ms } else { 0 },
             resend: false,
             original_seq: None,
             first_at_ms: None,

@@ -10,6 +10,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::Result;
+use crate::ids::LaneId;
 use crate::security::sha256;
 
 /// Stores short texts under a key until they expire.
@@ -54,6 +55,11 @@ impl EphemeralKey {
     /// notices about it until it is over.
     pub fn egress_outage_at(unix_ms: u64) -> Self {
         Self::of(&["egress outage", &(unix_ms / 60_000).to_string()])
+    }
+
+    /// The key under which a deliverer tells the next one of a lane when Recadero has held it up.
+    pub fn stalls(lane: &LaneId) -> Self {
+        Self::of(&["stalls", &lane.to_string()])
     }
 
     /// The key, as 64 hexadecimal digits.

@@ -25,3 +25,6 @@ pub const FORMAT_NOTICE_ADDRESSES: u64 = 9;
 /// The first format with the index of troubled endpoints, and with the cause in the record of a warning. A release of format 8
 /// would leave a deleted endpoint in the index, and would lose the count of such a warning.
 pub const FORMAT_REPORTS: u64 = 9;
+
+/// The first format with [interventions](super::interventions). A deliverer of format 8 would ignore them.
+pub const FORMAT_INTERVENTIONS: u64 = 9;

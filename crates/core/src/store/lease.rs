@@ -233,5 +233,8 @@ pub struct Lease {
     pub config: Arc<Config>,
     /// Whether more events waited behind this one when the lane was leased.
     pub has_more: bool,
+    /// Set by a claim: since when the lane could have been worked on, in Unix milliseconds of the store's clock. For a lane that
+    /// was taken over, that is when a lease of the usual length would have begun. `None` if the claim was a repeat.
+    pub due_ms: Option<u64>,
     pub read_ahead: ReadAhead,
 }

@@ -46,6 +46,8 @@ pub trait MaintenanceStore: Send + Sync {
     ///   to one lease. If a rate's tokens reach too far ahead, its lanes ask again.
     /// - Failures at a later time leave the error quota, and warnings at a later time count as given now.
     ///
+    /// A pass that begins during a [pause](super::interventions) suspends expiry in the same way.
+    ///
     /// An endpoint or workspace that is damaged is [skipped](super::damage).
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep>;
 

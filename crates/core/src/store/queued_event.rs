@@ -19,6 +19,8 @@ pub struct QueuedEvent {
     pub traceparent: Option<Arc<str>>,
     /// When the store received the event, in Unix milliseconds of the store's clock.
     pub at_ms: u64,
+    /// How long it had waited in RabbitMQ by then, in milliseconds. 0 if that was short, or is not known.
+    pub waited_ms: u64,
     /// Whether the event was resent or recovered.
     pub resend: bool,
     /// The number that a resent event had first at its endpoint.
@@ -51,6 +53,7 @@ impl QueuedEvent {
         Self {
             contact: None,
             traceparent: None,
+            waited_ms: 0,
             original_seq: None,
             first_at_ms: None,
             body: Bytes::new(),

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 pub use self::selection::{Selection, StoredCopy};
 use super::Result;
 use super::history::EventState;
+use super::interventions::Recall;
 use super::journal::Gap;
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use crate::reporting::notice::DropReason;
@@ -159,6 +160,10 @@ pub struct ReplayFilter {
     /// Without `archive`, the time from which the events come from the archive. The older ones of the store are sent first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub archive_since_ms: Option<u64>,
+    /// The recalls whose events are left out. Dropped ones are still taken, so that they leave the dropped list; a worker then
+    /// withdraws them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub recalls: Vec<Recall>,
 }
 
 impl ReplayFilter {
@@ -194,9 +199,16 @@ impl ReplayFilter {
         self.matches(&ResendableEvent { dropped, ..event })
     }
 
+    pub fn is_recalled(&self, event_type: &EventType, received_ms: u64) -> bool {
+        self.recalls.iter().any(|recall| recall.selects(event_type, received_ms))
+    }
+
     /// Whether an event is selected.
     pub fn matches(&self, event: &ResendableEvent) -> bool {
         if self.exclude_discarded && matches!(event.dropped, Some((DropReason::Discarded, _))) {
+            return false;
+        }
+        if event.dropped.is_none() && self.is_recalled(&event.event_type, event.received_ms) {
             return false;
         }
         self.since_ms.is_none_or(|since_ms| event.received_ms >= since_ms)

@@ -103,6 +103,7 @@ mod tests {
             contact: None,
             traceparent: None,
             at_ms: 0,
+            waited_ms: 0,
             resend: false,
             original_seq: None,
             first_at_ms: None,

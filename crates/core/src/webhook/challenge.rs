@@ -99,6 +99,7 @@ fn event(challenge: &str, at_ms: u64) -> QueuedEvent {
         contact: None,
         traceparent: None,
         at_ms,
+        waited_ms: 0,
         resend: false,
         original_seq: None,
         first_at_ms: None,

@@ -13,7 +13,7 @@ use super::custom_headers::CustomHeaders;
 use super::header_names::{
     SET_BY_RECADERO, TRACEPARENT, WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_ATTEMPT, X_WEBHOOK_BATCH,
     X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID, X_WEBHOOK_ORIGINAL_SEQUENCE, X_WEBHOOK_RESEND, X_WEBHOOK_SEQUENCE,
-    X_WEBHOOK_SIGNATURE,
+    X_WEBHOOK_SIGNATURE, X_WEBHOOK_WORKSPACE,
 };
 use super::sign::{KeyPair, SIGNATURE_BYTES, Secret};
 use crate::attempts::batch::BatchLabel;
@@ -61,7 +61,7 @@ pub fn build(input: &HeaderInput<'_>) -> HeaderMap {
     let signatures_bytes = (secrets.len() + 1) * (SIGNATURE_BYTES + "v1, ".len());
     let text_bytes = event.as_str().len() + event_type.as_str().len() + signatures_bytes + SHORT_VALUES_BYTES;
     let mut text = BytesMut::with_capacity(text_bytes);
-    let mut headers = HeaderMap::with_capacity(SET_BY_RECADERO.len() + 1 + custom_headers.len());
+    let mut headers = HeaderMap::with_capacity(SET_BY_RECADERO.len() + 2 + custom_headers.len());
 
     headers.insert(CONTENT_TYPE, JSON);
     headers.insert(USER_AGENT, AGENT);
@@ -132,6 +132,11 @@ pub(super) fn build_with(
         signature.add_headers(&mut headers, workspace, &input);
     }
     headers
+}
+
+/// Names the workspace, unless the endpoint has a custom header with that name.
+pub fn add_workspace(headers: &mut HeaderMap, workspace: &WorkspaceId) {
+    headers.entry(X_WEBHOOK_WORKSPACE).or_insert_with(|| display_value(&mut BytesMut::new(), workspace));
 }
 
 /// Writes a value to the buffer and splits it off.

@@ -155,6 +155,10 @@ impl PreparedEndpoints {
         let names = [Some(X_WEBHOOK_SIGNATURE), Some(WEBHOOK_SIGNATURE), custom_name];
         let signatures = names.map(|name| headers.get(name?).cloned());
         let is_challenge = matches!(purpose, Purpose::Challenge(_));
+        // The owner of a URL that is being verified may have nothing to do with the workspace.
+        if self.policy.workspace_header && !is_challenge {
+            headers::add_workspace(&mut headers, &lease.lane.workspace);
+        }
         let header = match purpose {
             Purpose::Delivery => None,
             Purpose::Test => test_header(&lease.config),

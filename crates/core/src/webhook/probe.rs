@@ -65,6 +65,7 @@ pub(super) fn lease(lane: LaneId, endpoint: Endpoint, event: QueuedEvent) -> Lea
         event: Arc::new(event),
         config: Arc::new(endpoint.config),
         has_more: false,
+        due_ms: None,
         read_ahead: ReadAhead::default(),
     }
 }

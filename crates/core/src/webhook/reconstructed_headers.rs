@@ -123,6 +123,7 @@ mod tests {
             event_type: row.event_type.clone(),
             body: BODY.into(),
             at_ms: 0,
+            waited_ms: 0,
             contact: None,
             traceparent: None,
             resend: false,

@@ -2,6 +2,7 @@
 //!
 //! - **No deliverer.** This process has not polled for a while, or never, and finds that nobody else has taken the lanes
 //!   that were due. Lanes that only wait for a permit do not count, because polls go on meanwhile.
+//! - **A pause** of all deliveries.
 //! - **Postponed attempts**, unless what they lacked depends on the receiver, or most workspaces are served during an
 //!   egress outage.
 
@@ -51,6 +52,11 @@ impl Delays {
         if matches!(shortage, Shortage::Lookups | Shortage::Ports) {
             return;
         }
+        self.record_pause();
+    }
+
+    /// Takes in that no attempt can begin at this moment.
+    pub fn record_pause(&self) {
         let mut state = self.state.lock();
         let delay = self.time_since(state.postponed_at).min(POSTPONEMENT_MAX);
         state.postponed_at = Some(self.clock.monotonic());

@@ -162,6 +162,7 @@ fn event(id: &str, lanes: Vec<LaneId>) -> Append {
         traceparent: None,
         body: "{}".into(),
         routing_version: 0,
+        published_ms: None,
         lanes,
         part: Part::WHOLE,
         is_excluded_by_plan: false,

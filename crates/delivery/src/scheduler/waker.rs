@@ -83,7 +83,7 @@ impl Waker {
         let partition = Partition::of(&items.first()?.workspace, context.partitions);
         context.commits.before_append(partition, items.iter().flat_map(|item| &item.lanes));
         let is_contended = context.contended.healthy.load(Ordering::Relaxed);
-        if is_contended || context.draining.load(Ordering::Relaxed) {
+        if is_contended || context.draining.load(Ordering::Relaxed) || context.is_paused() {
             return None;
         }
         let mut lanes = BTreeMap::new();

@@ -12,6 +12,7 @@ use recadero_core::store::lease::{CommitResult, Follower, Lease, NextStep, Pool}
 use recadero_core::store::queued_event::QueuedEvent;
 
 use super::{HandledEvent, WorkerContext};
+use crate::stalls::LaneStalls;
 
 /// A handled event with the result of its commit.
 pub(super) struct Report<'a> {
@@ -23,6 +24,7 @@ pub(super) struct Report<'a> {
     pub is_split: bool,
     /// As in [`Predecessors`](crate::predecessors::Predecessors).
     pub predecessor_ended_at: Option<Duration>,
+    pub stalls: &'a LaneStalls,
 }
 
 impl Report<'_> {
@@ -36,6 +38,9 @@ impl Report<'_> {
         }
         if let Outcome::Skipped(reason) = handled.outcome {
             return self.skipped(head, reason);
+        }
+        if lease.attempt == 1 && lease.retry_cycle == 1 {
+            self.first_attempt(head);
         }
         if let Some(batch) = &handled.batch {
             let (split, status) = (self.split(), self.status());
@@ -67,9 +72,22 @@ impl Report<'_> {
             Some(reason) => self.skipped(&follower.event, reason),
             None => {
                 self.trace(&follower.event, 1);
+                self.first_attempt(&follower.event);
                 self.attempted(&follower.event, 1, false);
             }
         }
+    }
+
+    fn first_attempt(&self, event: &QueuedEvent) {
+        if event.resend {
+            return;
+        }
+        let in_lane = self.handled.signed_at.saturating_sub(Duration::from_millis(event.at_ms));
+        let stalled = Duration::from_millis(self.stalls.charged_ms(event.at_ms)).min(in_lane);
+        let in_broker = Duration::from_millis(event.waited_ms);
+        let first_attempt =
+            TelemetryEvent::FirstAttempt { delay: in_broker + in_lane, platform_delay: in_broker + stalled };
+        self.context.components.telemetry.emit(&first_attempt);
     }
 
     fn trace(&self, event: &QueuedEvent, attempt: u32) {

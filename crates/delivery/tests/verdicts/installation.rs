@@ -155,6 +155,7 @@ impl Installation {
             traceparent: None,
             body: format!("{:1000}", "{}").into(),
             routing_version: self.store.routing(&lane.workspace).await.expect("routing").version,
+            published_ms: None,
             lanes: vec![lane.clone()],
             part: Part::WHOLE,
             is_excluded_by_plan: false,

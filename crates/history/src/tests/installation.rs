@@ -146,6 +146,7 @@ impl Installation {
             traceparent: None,
             body: "{}".into(),
             routing_version: store.routing(&self.workspace).await.unwrap().version,
+            published_ms: None,
             lanes: vec![lane.clone()],
             part: Part::WHOLE,
             is_excluded_by_plan: false,

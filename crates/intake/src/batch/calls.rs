@@ -228,7 +228,11 @@ impl AppendContext<'_> {
         while !parts.route(event, &routing, plans) {}
         let subscribers = routing.subscriber_count(&event.event_type, plans);
         prepared.filtered.store(subscribers.saturating_sub(parts.lane_count()), Ordering::Relaxed);
-        Append { is_excluded_by_plan: !routing.is_entitled(plans), ..parts.next(event, self.whole_lanes_max) }
+        Append {
+            is_excluded_by_plan: !routing.is_entitled(plans),
+            published_ms: Some(prepared.published_ms),
+            ..parts.next(event, self.whole_lanes_max)
+        }
     }
 }
 

@@ -10,6 +10,7 @@ use super::*;
 fn item(bytes: usize) -> Item {
     let types = EventTypes::new([]);
     let decoder = Decoder {
+        now_ms: 0,
         sources: Sources::none(),
         types: &types,
         event_bytes_max: usize::MAX,

@@ -135,6 +135,8 @@ fn claim_lane(
     if !is_free && !is_repeated {
         return Claim::Unavailable;
     }
+    let lost_lease_ms = if lane.lease.is_some() { lease_ms(operation.policy.timeout) } else { 0 };
+    let due_ms = lane.due_ms().filter(|_| !is_repeated).map(|due_ms| due_ms.saturating_sub(lost_lease_ms));
     // The lane became ready before the retry, because its event was no longer wanted. If it is wanted again, it waits.
     let retry_ms = lane.current.as_ref().and_then(|current| {
         let is_same_cycle = lane.enable_epoch == endpoint.enable_epoch;
@@ -157,5 +159,5 @@ fn claim_lane(
     }
     let end_ms = operation.lease_end_ms().max(lane.leased_until_ms(now_ms));
     let lease = lane.lease(request.token, end_ms, &endpoint.config, endpoint.enable_epoch, &endpoint.health);
-    Claim::Leased(Box::new(lease))
+    Claim::Leased(Box::new(Lease { due_ms, ..lease }))
 }

@@ -29,6 +29,9 @@ impl MaintenanceStore for MemoryStore {
         let partitions = state.partitions;
         let now_ms = state.now_ms;
         let clock_step_ms = state.clock_steps.check(partition, now_ms, self.clock.monotonic());
+        if state.interventions.is_paused() {
+            state.clock_steps.suspend_expiry(partition, now_ms);
+        }
         let may_expire = !state.clock_steps.is_expiry_suspended(partition, now_ms);
         let has_shortened_waits = state.outbox(partition).shorten_pauses(now_ms);
         let (workspaces, mut operation) = state.change();

@@ -24,6 +24,7 @@ mod statistics;
 mod workspace;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
@@ -34,6 +35,7 @@ use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::interventions::Interventions;
 use recadero_core::store::journal::{ArchiveLink, Record};
 use recadero_core::store::lease::{LEASE_MARGIN, Pool};
 use recadero_core::store::maintenance::PartitionStats;
@@ -72,6 +74,7 @@ pub struct State {
     /// When the archive's history begins, if not with the store.
     pub archive_since_ms: Option<u64>,
     pub clock_steps: ClockSteps,
+    pub interventions: Arc<Interventions>,
     /// Events of full dropped lists that maintenance has counted, and nobody has taken yet.
     pub overflowed: u64,
     /// Endpoints with a move that maintenance has found, and nobody has taken yet.
@@ -117,6 +120,7 @@ impl State {
             archive_link: ArchiveLink::default(),
             archive_since_ms: None,
             clock_steps: ClockSteps::default(),
+            interventions: Arc::default(),
             overflowed: 0,
             due_moves: BTreeSet::new(),
         }

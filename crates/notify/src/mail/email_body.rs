@@ -137,7 +137,9 @@ impl View {
         let policy = own_policy.as_deref().unwrap_or(policy);
         let values = values(locale, notice, facts, policy);
         let fill = |sentence: &str| fill(sentence, &values);
-        let what_to_do = WhatToDo::of(locale, occasion, facts, lost, policy);
+        // Until the first delivery, the report still tells of the outage.
+        let is_all_clear = occasion == Occasion::HostRecovered;
+        let what_to_do = WhatToDo::of(locale, occasion, facts, lost, policy).filter(|_| !is_all_clear);
         let report = what_to_do.as_ref().map(|what_to_do| what_to_do.report);
         let step = report.and_then(|report| report.next_step);
         let (failure_cause, mut explanation) = what_to_do.as_ref().and_then(|it| it.problem.clone()).unzip();
@@ -157,7 +159,8 @@ impl View {
             sentences.push(format!("{} {addresses}.", Texts::of(locale).repair.allow_addresses));
         }
         sentences.extend(what_to_do.iter().flat_map(|what_to_do| what_to_do.sentences(Texts::of(locale))));
-        let (button, below) = what_to_do.as_ref().map_or(("", ""), |what_to_do| what_to_do.button(Texts::of(locale)));
+        let (button, below) =
+            what_to_do.as_ref().map_or((texts.open_button, ""), |what_to_do| what_to_do.button(Texts::of(locale)));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
         let asks_to_enable = button == texts.enable_button;
         let is_refused = matches!(failure_cause, Some(Cause::Unauthorized | Cause::Forbidden));
@@ -179,7 +182,7 @@ impl View {
             opening: opening(texts, occasion, facts, policy).into_iter().map(fill).collect(),
             url: endpoint.map_or_else(|| format!("{} ({})", notice.endpoint, texts.deleted), url),
             description: endpoint.map(description).unwrap_or_default(),
-            figures: endpoint.map_or_else(Vec::new, |endpoint| {
+            figures: endpoint.filter(|_| !is_all_clear).map_or_else(Vec::new, |endpoint| {
                 let note = if endpoint.spills() { texts.waiting_age_note } else { texts.waiting_note };
                 let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, note)];
                 if occasion.looks_ahead() {
@@ -274,7 +277,9 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
     }
     match facts.endpoint.as_ref().map(|endpoint| endpoint.disabled.is_some()) {
         Some(false) if occasion.is_disabling() => paragraphs.push(texts.enabled_again),
-        Some(true) if occasion == Occasion::Recovered => paragraphs.push(texts.disabled_again),
+        Some(true) if matches!(occasion, Occasion::Recovered | Occasion::HostRecovered) => {
+            paragraphs.push(texts.disabled_again)
+        }
         _ => {}
     }
     paragraphs

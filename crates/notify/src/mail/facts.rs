@@ -118,7 +118,7 @@ pub async fn read(writer: &EmailWriter, notice: &Notice) -> Result<Facts> {
     let endpoint = store.endpoint(workspace, id).await?;
     let last_attempt = endpoint.as_ref().and_then(|endpoint| endpoint.last_attempt.as_ref());
     let mut failures = match occasion {
-        Occasion::Recovered | Occasion::Certificate | Occasion::Swallowed => Vec::new(),
+        Occasion::Recovered | Occasion::HostRecovered | Occasion::Certificate | Occasion::Swallowed => Vec::new(),
         // Earlier failures are not the cause, or were days ago. What matters is whether the next attempt would fail as well.
         Occasion::Expiring
         | Occasion::Behind
@@ -161,12 +161,15 @@ pub async fn read(writer: &EmailWriter, notice: &Notice) -> Result<Facts> {
     })
 }
 
-/// Whether an egress outage delayed the endpoint at the time of the notice.
+/// Whether a pause or an egress outage delayed the endpoint at the time of the notice.
 async fn is_our_outage(store: &dyn Store, notice: &Notice, endpoint: &Endpoint) -> bool {
     // An outage can spare an endpoint. If the notice is sent late, the last attempt cannot show that.
     let is_late = endpoint.last_attempt.as_ref().is_some_and(|last| last.at_ms > notice.at_ms + LATE_AFTER_MS);
     if !is_late && !endpoint.is_overdue(notice.at_ms) {
         return false;
+    }
+    if store.interventions().is_paused() {
+        return true;
     }
     // These keys may be on another node than the workspace, and the notice is sent without them if that is unavailable.
     let exists = async |key| matches!(tokio::time::timeout(ASK_TIME_MAX, store.get(&key)).await, Ok(Ok(Some(_))));

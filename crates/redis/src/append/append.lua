@@ -10,7 +10,7 @@
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_CONFLICT APPEND_UNMATCHED APPEND_OUTDATED
 --@constants APPEND_WORKSPACE_DELETED COUNT_FORMAT FIRST_ROUTING_VERSION RETENTION_DELETES_PAYLOADS SEEN_SETS
---@constants BORROW_FACTOR SLACK_PARTS SLACK_EVENTS_MAX SLACK_BYTES_MAX ELEMENTS_PER_EVENT
+--@constants BORROW_FACTOR SLACK_PARTS SLACK_EVENTS_MAX SLACK_BYTES_MAX ELEMENTS_PER_EVENT WAITED_PREFIX WAIT_KEPT_FROM_MS
 --@records place appended_event pre_lease endpoint lane attempt
 --@include lanes/states scripts/names scripts/chunks append/seen append/partial_events admin/stored_routing
 --@include journal/journal identity/numbering maintenance/visits
@@ -235,9 +235,9 @@ end
 
 -- Appends the next event, which has this position in the call. Returns the outcome.
 local function append_event(position)
-  local owner, routing_version, bytes, content, lane_count, has_texts, is_excluded, part_after, part_until, behind =
+  local owner, routing_version, bytes, content, lane_count, has_texts, is_excluded, published_ms, part_after, part_until, behind =
     fields_of_appended_event(args.events,
-      'owner routing_version bytes content lane_count has_texts is_excluded part_after part_until', event_at)
+      'owner routing_version bytes content lane_count has_texts is_excluded published_ms part_after part_until', event_at)
   event_at = behind
   local workspace, digest, its_targets = owners[owner], args.digests[position], next_targets(lane_count)
   local metadata, body = args.texts[texts_read + 1], args.texts[texts_read + 2]
@@ -257,18 +257,20 @@ local function append_event(position)
   if seen[digest] == '' or seen[digest] == content then return APPEND_DUPLICATE end
   if seen[digest] then return APPEND_CONFLICT end
   local in_lanes = has_spilled and spill(its_targets) or its_targets
+  local waited = ''
+  if published_ms > 0 and now - published_ms >= WAIT_KEPT_FROM_MS then waited = ' ' .. WAITED_PREFIX .. decimal(now - published_ms) end
   if #in_lanes == 1 then
-    push(in_lanes[1], position, bytes, metadata, body)
+    push(in_lanes[1], position, bytes, metadata .. waited, body)
   elseif #in_lanes > 1 then
     body_id = share_body(workspace.partition, body, #in_lanes, body_id)
-    local rest = metadata .. ' ' .. body_id
+    local rest = metadata .. ' ' .. body_id .. waited
     for i = 1, #in_lanes do
       in_lanes[i].endpoint.shares_bodies = 1
       push(in_lanes[i], position, bytes, rest, '')
     end
   end
   if (policy.archives == 1 or has_spilled) and has_texts == 1 and not workspace.is_deleted then
-    unwritten[#unwritten + 1] = event_element(workspace, its_targets, stored_until == '', metadata, body)
+    unwritten[#unwritten + 1] = event_element(workspace, its_targets, stored_until == '', metadata .. waited, body)
   end
   if part_until ~= stored_until then
     -- A part counts as stored only when its lanes have it.

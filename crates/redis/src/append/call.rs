@@ -97,6 +97,7 @@ impl RedisAppender {
                     lane_count: number(event.lanes.len()),
                     has_texts: options.is_recorded(event).into(),
                     is_excluded: event.is_excluded_by_plan.into(),
+                    published_ms: event.published_ms.unwrap_or(0),
                     part_after: event.part.after.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                     part_until: event.part.until.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                 };

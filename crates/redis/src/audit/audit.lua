@@ -17,7 +17,7 @@ function Audit.limit_reads(workspace, number)
 end
 
 -- Adds an entry, and a notice about it.
-function Audit.record(workspace, id, entry, is_read)
+function Audit.record(workspace, id, entry, is_read, is_for_owner)
   local log, partition = workspace.audit, workspace.partition
   local newest = call('ZREVRANGE', log, 0, 0, 'WITHSCORES')[2]
   local number = string.format('%.0f', math.max(now * AUDIT_NUMBERS_PER_MS, (newest or 0) + 1))
@@ -30,6 +30,11 @@ function Audit.record(workspace, id, entry, is_read)
   local notice_id = 'audit-' .. id
   local notice_number = Outbox.store_notice(notice_id, 'audit', workspace, entry)
   call('ZADD', partition.outbox, now_text, make_outbox_member(notice_number, notice_id, AMQP_CHANNEL))
+  for _, channel in ipairs(is_for_owner and PEOPLE_CHANNELS or {}) do
+    if channel == MAIL_CHANNEL or Outbox.may_have_notice_url(workspace, channel) then
+      call('ZADD', partition.outbox, now_text, make_outbox_member(notice_number, notice_id, channel))
+    end
+  end
 end
 
 -- Records that an endpoint was just disabled or enabled automatically.

@@ -4,4 +4,4 @@
 --@keys partition key outbox notices
 --@keys workspace key audit audit_reads
 --@include audit/audit
-Audit.record(workspaces[1], args.id, args.entry, args.is_read)
+Audit.record(workspaces[1], args.id, args.entry, args.is_read, args.is_for_owner)

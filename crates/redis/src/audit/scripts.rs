@@ -14,6 +14,8 @@ declare_scripts! {
         entry: Bytes,
         /// Whether it is about a payload that was read.
         is_read: bool,
+        /// Whether its notice also goes to the owner of the workspace.
+        is_for_owner: bool,
     } -> ();
 
     /// Returns entries with their numbers, those next to the position first.

@@ -10,7 +10,7 @@ use recadero_core::store::append::Append;
 use recadero_core::store::queued_event::QueuedEvent;
 
 use crate::connection::reply::corrupt;
-use crate::schema::constants::{ORIGINAL_SEQ_PREFIX, RECEIVED_PREFIX};
+use crate::schema::constants::{ORIGINAL_SEQ_PREFIX, RECEIVED_PREFIX, WAITED_PREFIX};
 use crate::schema::texts::{ABSENT, MetadataText};
 
 /// The part of the metadata that is known before the event is stored: from the size of its body on.
@@ -40,6 +40,7 @@ fn metadata_from(event: &QueuedEvent, field: &str) -> String {
     // White space would end the field.
     let traceparent =
         event.traceparent.as_deref().filter(|text| !text.is_empty() && !text.contains(char::is_whitespace));
+    let waited = (event.waited_ms > 0).then(|| format!("{WAITED_PREFIX}{}", event.waited_ms));
     let metadata = MetadataText {
         seq: event.original_seq.unwrap_or(0),
         at_ms: event.at_ms,
@@ -50,7 +51,7 @@ fn metadata_from(event: &QueuedEvent, field: &str) -> String {
         id: event.id.as_str(),
         traceparent: traceparent.unwrap_or(ABSENT),
         body_id: None,
-        unknown: None,
+        unknown: waited.as_deref(),
     };
     metadata.text_from(field)
 }
@@ -98,6 +99,7 @@ impl StoredEvent {
             contact: parse_contact(metadata.contact).ok()?,
             traceparent: (metadata.traceparent != ABSENT).then(|| Arc::from(metadata.traceparent)),
             at_ms: metadata.at_ms,
+            waited_ms: further_number(&metadata, WAITED_PREFIX).unwrap_or(0),
             resend: metadata.resent == 1,
             original_seq: further_number(&metadata, ORIGINAL_SEQ_PREFIX),
             first_at_ms: further_number(&metadata, RECEIVED_PREFIX),
@@ -121,6 +123,7 @@ mod tests {
             contact: Some(ContactHash(255)),
             traceparent: Some("00-ab-cd-01".into()),
             at_ms: 1_700_000_000_000,
+            waited_ms: 0,
             resend: true,
             original_seq: None,
             first_at_ms: None,

@@ -52,6 +52,7 @@ local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lan
   return claim_reply{
     result = CLAIM_LEASED, lease = make_lease(attempt, enable_epoch, HEALTHY, config_version, kept_events, waiting_events),
     metadata = head[1], body = head[2], shared_body = shared_body, config = config, routing_version = config and routing_version,
+    due_ms = decimal(due_ms),
   }
 end
 
@@ -88,6 +89,8 @@ local function claim(lane, request)
   local is_repeat = token_of(lane.attempt) == request.token
   local is_free = is_due and (lane.due_ms <= request.takeover_until_ms or token_of(lane.attempt) == NO_TOKEN)
   if not is_free and not is_repeat then return claim_reply{result = CLAIM_UNAVAILABLE} end
+  local lost_lease_ms = token_of(lane.attempt) == NO_TOKEN and 0 or policy.lease_ms
+  local was_due_ms = not is_repeat and decimal(lane.due_ms - lost_lease_ms)
   local retry_at_ms = scheduled_retry(lane)
   local is_early = retry_at_ms > now and wants_head(config_of(endpoint), lane)
   local step, due_ms = Health.admit(lane, not is_early, is_repeat)
@@ -114,7 +117,7 @@ local function claim(lane, request)
   return claim_reply{
     result = CLAIM_LEASED, lease = lease_of(lane), metadata = metadata, body = body,
     shared_body = shared_body_of(endpoint.workspace.partition, metadata),
-    config = not is_known and config_of(endpoint), routing_version = not is_known and routing_version,
+    config = not is_known and config_of(endpoint), routing_version = not is_known and routing_version, due_ms = was_due_ms,
   }
 end
 

@@ -118,6 +118,8 @@ replies! {
         routing_version: u64,
         /// How long a waiting lane waits.
         wait_ms: u64,
+        /// As in `Lease`.
+        due_ms: Option<u64>,
     }
 
     struct CommitsReply {

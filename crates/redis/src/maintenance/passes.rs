@@ -6,7 +6,7 @@ use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::leases::clock_steps::ClockReading;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::maintenance::MaintenanceStep;
-use recadero_core::store::{Result, StoreError};
+use recadero_core::store::{InterventionStore, Result, StoreError};
 use redis::Pipeline;
 
 use super::scripts::{BeginMaintenance, DueVisits, DueVisitsReply, RoundReply};
@@ -166,7 +166,7 @@ impl RedisStore {
     async fn begin_round(&self, partition: Partition, step: &mut MaintenanceStep, omissions: &Omissions) -> Result<()> {
         let asked_at = self.monotonic();
         let RoundReply { ids_bytes, releasing, purging, now_ms, late_notices } =
-            self.run_begin(partition, false).await?;
+            self.run_begin(partition, self.interventions().is_paused()).await?;
         let reading = ClockReading { store_ms: now_ms, asked_at, answered_at: self.monotonic() };
         step.clock_step_ms = self.clock_watch.lock().step_ms(partition, reading);
         if step.clock_step_ms.is_some_and(i64::is_positive) {

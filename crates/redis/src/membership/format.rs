@@ -12,6 +12,7 @@
 //! | `archive_known_ms` | when all processes knew that the archive is on, if that is later than `archive_since_ms` |
 //! | `archive_state`, `archive_identity` | the fields of `ArchiveLink` |
 //! | `had_replicas` | set once all primaries have had a replica; see `durability::persistence` |
+//! | `interventions` | the pause, the recalls and the busy hosts; see `interventions` |
 //! | `process:<id>` | the record `process`, renewed with each heartbeat |
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -258,7 +259,10 @@ impl RedisStore {
             partitions: Digits(self.partitions.into()),
             has_archive: self.policy.archive.is_some() && self.is_archiving(),
         });
-        let RegistrationReply { now_ms, format, processes } = call.run(connection).await?;
+        let RegistrationReply { now_ms, format, processes, interventions } = call.run(connection).await?;
+        if let Err(error) = self.known_interventions.update(interventions) {
+            tracing::error!(%error, "cannot read the pause and the recalls; the last known ones apply");
+        }
         let Some(stored) = StoredFormat::decode(format)? else { return Ok(()) };
         let counted = census::count(processes.iter().filter_map(|text| ProcessText::parse(text)));
         census.send_replace(Some(counted));

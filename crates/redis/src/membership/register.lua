@@ -7,7 +7,7 @@
 local TIME_TO_NOTICE_MS = 2000
 local meta, timeout_ms = args.meta, args.timeout_ms
 local is_new = redis.call('HSET', meta, args.field, now_text .. ' ' .. args.process) == 1
-local fields, processes = redis.call('HGETALL', meta), {}
+local fields, processes, interventions = redis.call('HGETALL', meta), {}, false
 for i = 1, #fields, 2 do
   local is_process = string.sub(fields[i], 1, #PROCESS_PREFIX) == PROCESS_PREFIX
   -- The time lies ahead if the clock has stepped back.
@@ -15,6 +15,8 @@ for i = 1, #fields, 2 do
     redis.call('HDEL', meta, fields[i])
   elseif is_process then
     processes[#processes + 1] = fields[i + 1]
+  elseif fields[i] == 'interventions' then
+    interventions = fields[i + 1]
   end
 end
 redis.call('HSETNX', meta, 'schema', args.format)
@@ -42,4 +44,4 @@ elseif math.abs(now - (redis.call('HGET', meta, 'archive_seen_ms') or now)) >= t
   redis.call('HDEL', meta, 'archive_since_ms', 'archive_seen_ms')
 end
 local format = redis.call('HMGET', meta, 'schema', 'partitions', 'raising_from', 'old_keys', 'archive_since_ms')
-return registration_reply{now_ms = now_text, format = format, processes = processes}
+return registration_reply{now_ms = now_text, format = format, processes = processes, interventions = interventions}

@@ -36,5 +36,7 @@ replies! {
         format: Value,
         /// The records of the live processes.
         processes: Vec<String>,
+        /// The field `interventions`, or empty.
+        interventions: String,
     }
 }

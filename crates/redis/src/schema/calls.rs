@@ -43,6 +43,8 @@ record! {
         has_texts: u8,
         /// 1 if the plan keeps it from all lanes.
         is_excluded: u8,
+        /// As in `Append`, or 0.
+        published_ms: u64,
         /// The fields of its `Part`, or empty.
         part_after: String,
         part_until: String,

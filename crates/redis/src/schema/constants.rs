@@ -20,6 +20,7 @@ use recadero_core::settings::found_pace::{
     AFTER_PAUSE_MS, IDLE_MS_MAX, PROVOKED_WAIT_MS_MAX, SMALLEST_STEP_DIVISOR, STEP_MS_MAX, THROTTLING_WINDOW_MS,
 };
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, Ramp, STEADY_MS, STEADY_MS_MAX};
+use recadero_core::store::append::WAIT_KEPT_FROM_MS;
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
 use recadero_core::store::journal::spill;
@@ -77,6 +78,8 @@ pub const EXTERNAL_ID_PREFIX: &str = "external_id:";
 pub const ORIGINAL_SEQ_PREFIX: &str = "o";
 /// The word of a resent event's metadata that says when it was first received begins with this.
 pub const RECEIVED_PREFIX: &str = "r";
+/// Begins the word of an event's metadata with its wait in RabbitMQ, in milliseconds.
+pub const WAITED_PREFIX: &str = "w";
 /// In a journal, this word follows a drop if later copies of the event are recorded.
 pub const RECORDS_COPIES_MARK: &str = "copies";
 /// In the list `drops`, this follows the record of a resent copy.
@@ -310,6 +313,8 @@ fn names() -> Vec<(&'static str, String)> {
         ("RECIPIENTS_PREFIX", lua_string(RECIPIENTS_PREFIX)),
         ("EXTERNAL_ID_PREFIX", lua_string(EXTERNAL_ID_PREFIX)),
         ("ORIGINAL_SEQ_PREFIX", lua_string(ORIGINAL_SEQ_PREFIX)),
+        ("WAITED_PREFIX", lua_string(WAITED_PREFIX)),
+        ("WAIT_KEPT_FROM_MS", WAIT_KEPT_FROM_MS.to_string()),
         ("RECEIVED_PREFIX", lua_string(RECEIVED_PREFIX)),
         ("RESENT_DROP_SUFFIX", lua_string(RESENT_DROP_SUFFIX)),
         ("RECORDS_COPIES_MARK", lua_string(RECORDS_COPIES_MARK)),

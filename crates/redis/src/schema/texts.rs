@@ -31,7 +31,7 @@ text_record! {
         /// The field of the hash `bodies`, if several lanes share the body.
         body_id: Option<u64>,
         /// Further words, each beginning with a letter: `ORIGINAL_SEQ_PREFIX` and `RECEIVED_PREFIX` with the first number
-        /// and time of a resent event, and those that a later release has added.
+        /// and time of a resent event, `WAITED_PREFIX` with the wait in RabbitMQ, and those that a later release has added.
         unknown: Option<&'a str>,
     }
 }

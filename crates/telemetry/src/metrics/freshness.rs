@@ -1,4 +1,4 @@
-//! Leaves out gauges that are no longer measured. Their last value would look like a quiet system.
+//! Leaves out gauges that this process does not measure, or no longer does. Their value would look like a quiet system.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -11,11 +11,46 @@ use recadero_core::process::clock::Clock;
 /// How long a measurement is shown. Each is repeated every five seconds or more often.
 const SHOWN_FOR: Duration = Duration::from_secs(15);
 
-/// When gauges were measured, on the monotonic clock. They are named without their prefix, and with their queue if they
-/// have one.
+/// What one kind of telemetry event measures.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Measurement {
+    Census,
+    Queue,
+    RejectedQueue,
+    BacklogEvents,
+    BacklogAge,
+    Endpoints,
+    PacedEndpoints,
+    Memory,
+    Forecast,
+    ArchiveBacklog,
+    ArchivedBacklogs,
+}
+
+impl Measurement {
+    /// The measurement of a gauge, by its name without the prefix. `None` if a process always knows its value.
+    fn of(gauge: &str) -> Option<Self> {
+        Some(match gauge {
+            "role_processes" => Self::Census,
+            "intake_queue_messages" | "intake_queue_lag_seconds" => Self::Queue,
+            "rejected_queue_messages" => Self::RejectedQueue,
+            "backlog_events" => Self::BacklogEvents,
+            "backlog_oldest_age_seconds" | "backlog_oldest_enabled_age_seconds" => Self::BacklogAge,
+            "endpoints" => Self::Endpoints,
+            "endpoints_paced" => Self::PacedEndpoints,
+            "store_memory_bytes" => Self::Memory,
+            "store_memory_full_in_seconds" => Self::Forecast,
+            "archive_waiting_bytes" | "archive_lag_seconds" | "archive_holds_intake" => Self::ArchiveBacklog,
+            "backlog_archived_events" | "refill_stall_seconds" => Self::ArchivedBacklogs,
+            _ => return None,
+        })
+    }
+}
+
+/// When each measurement was last made, on the monotonic clock. That of a queue has its name.
 pub struct Freshness {
     clock: Clock,
-    measured_at: Mutex<HashMap<(&'static str, String), Duration>>,
+    measured_at: Mutex<HashMap<(Measurement, String), Duration>>,
 }
 
 impl Freshness {
@@ -24,41 +59,34 @@ impl Freshness {
     }
 
     pub fn record(&self, event: &TelemetryEvent<'_>) {
-        let (gauges, queue): (&[&'static str], &str) = match event {
-            TelemetryEvent::Census { .. } => (&["role_processes"], ""),
-            TelemetryEvent::Queue { name, .. } => (&["intake_queue_messages", "intake_queue_lag_seconds"], name),
-            TelemetryEvent::RejectedQueue { .. } => (&["rejected_queue_messages"], ""),
-            TelemetryEvent::BacklogEvents { .. } => (&["backlog_events"], ""),
-            TelemetryEvent::Backlog { .. } => {
-                (&["backlog_oldest_age_seconds", "backlog_oldest_enabled_age_seconds"], "")
-            }
-            TelemetryEvent::Endpoints { .. } => (&["endpoints"], ""),
-            TelemetryEvent::PacedEndpoints { .. } => (&["endpoints_paced"], ""),
-            TelemetryEvent::Memory { .. } => (&["store_memory_bytes"], ""),
-            TelemetryEvent::MemoryByKind { .. } => (&["store_memory_full_in_seconds"], ""),
-            TelemetryEvent::ArchiveBacklog { .. } => {
-                (&["archive_waiting_bytes", "archive_lag_seconds", "archive_holds_intake"], "")
-            }
-            TelemetryEvent::ArchivedBacklogs { .. } => (&["backlog_archived_events", "refill_stall_seconds"], ""),
+        let (measurement, queue) = match event {
+            TelemetryEvent::Census { .. } => (Measurement::Census, ""),
+            TelemetryEvent::Queue { name, .. } => (Measurement::Queue, *name),
+            TelemetryEvent::RejectedQueue { .. } => (Measurement::RejectedQueue, ""),
+            TelemetryEvent::BacklogEvents { .. } => (Measurement::BacklogEvents, ""),
+            TelemetryEvent::Backlog { .. } => (Measurement::BacklogAge, ""),
+            TelemetryEvent::Endpoints { .. } => (Measurement::Endpoints, ""),
+            TelemetryEvent::PacedEndpoints { .. } => (Measurement::PacedEndpoints, ""),
+            TelemetryEvent::Memory { .. } => (Measurement::Memory, ""),
+            TelemetryEvent::MemoryByKind { .. } => (Measurement::Forecast, ""),
+            TelemetryEvent::ArchiveBacklog { .. } => (Measurement::ArchiveBacklog, ""),
+            TelemetryEvent::ArchivedBacklogs { .. } => (Measurement::ArchivedBacklogs, ""),
             _ => return,
         };
-        let now = self.clock.monotonic();
-        let mut measured_at = self.measured_at.lock();
-        measured_at.extend(gauges.iter().map(|gauge| ((*gauge, queue.to_owned()), now)));
+        self.measured_at.lock().insert((measurement, queue.to_owned()), self.clock.monotonic());
     }
 
-    /// Removes the series whose last measurement is too old.
-    pub fn remove_outdated(&self, families: &mut Vec<MetricFamily>) {
+    /// Removes the series without a recent measurement.
+    pub fn remove_unmeasured(&self, families: &mut Vec<MetricFamily>) {
         let now = self.clock.monotonic();
         let measured_at = self.measured_at.lock();
-        for ((gauge, queue), _) in measured_at.iter().filter(|(_, at)| now >= **at + SHOWN_FOR) {
-            let is_named = |family: &&mut MetricFamily| family.name().strip_prefix("recadero_") == Some(gauge);
-            let is_of_other_queue = |series: &Metric| {
-                series.get_label().iter().any(|label| label.name() == "queue" && label.value() != queue)
-            };
-            if let Some(family) = families.iter_mut().find(is_named) {
-                family.mut_metric().retain(is_of_other_queue);
-            }
+        for family in families.iter_mut() {
+            let Some(measurement) = family.name().strip_prefix("recadero_").and_then(Measurement::of) else { continue };
+            family.mut_metric().retain(|series: &Metric| {
+                let queue = series.get_label().iter().find(|label| label.name() == "queue");
+                let queue = queue.map(|label| label.value().to_owned()).unwrap_or_default();
+                measured_at.get(&(measurement, queue)).is_some_and(|at| now < *at + SHOWN_FOR)
+            });
         }
         families.retain(|family| !family.get_metric().is_empty());
     }

@@ -38,6 +38,15 @@ texts! {
                 AuditAction::RejectedReplayed => { en: "Rejected events resent", es: "Eventos rechazados reenviados" }
                 AuditAction::StaffTokenRevoked => { en: "Staff token revoked", es: "Token de soporte revocado" }
                 AuditAction::AddressConfirmed => { en: "Address confirmed", es: "Dirección confirmada" }
+                AuditAction::DeliveriesPaused => { en: "Deliveries paused", es: "Entregas en pausa" }
+                AuditAction::DeliveriesResumed => { en: "Deliveries resumed", es: "Entregas reanudadas" }
+                AuditAction::EventsRecalled => { en: "Events withdrawn", es: "Eventos retirados" }
+                AuditAction::RecallUndone => { en: "Withdrawal undone", es: "Retirada anulada" }
+                AuditAction::HostRecovered => { en: "Host recovered", es: "Host recuperado" }
+                AuditAction::EndpointRecovered => {
+                    en: "Webhook recovered after an outage of its host",
+                    es: "Webhook recuperado tras una caída de su host",
+                }
             }
         }
         actor(actor: ActorKind) -> Text {

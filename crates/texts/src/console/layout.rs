@@ -65,6 +65,7 @@ texts! {
         failed { en: "Failed", es: "Fallido" }
         unsubscribed { en: "Skipped: no longer subscribed", es: "Omitido: suscripción cancelada" }
         erased { en: "Skipped: data erased", es: "Omitido: datos eliminados" }
+        recalled { en: "Withdrawn by the platform", es: "Retirado por la plataforma" }
     }
 
     /// What surrounds every page.
@@ -82,6 +83,10 @@ texts! {
         read_only { en: "Read-only access", es: "Solo lectura" }
         /// Shows an administrator the pages of a workspace as its users see them.
         view_as_customer { en: "View as customer", es: "Ver como cliente" }
+        deliveries_paused {
+            en: "All deliveries are paused. Events wait until an administrator resumes them:",
+            es: "Todas las entregas están en pausa. Los eventos esperan hasta que un administrador las reanude:",
+        }
         viewing_as_customer {
             en: "You see this workspace as the customer does. You cannot change anything.",
             es: "Ves este espacio de trabajo como lo ve el cliente. No puedes cambiar nada.",

@@ -99,8 +99,8 @@ texts! {
             es: "Los eventos se retrasan por un problema de la plataforma",
         }
         postponed_next {
-            en: "You do not need to do anything. They wait in order, and we send them when our network works again.",
-            es: "No tienes que hacer nada. Esperan en orden y los enviaremos cuando nuestra red vuelva a funcionar.",
+            en: "You do not need to do anything. They wait in order, and we send them as soon as the problem is over.",
+            es: "No tienes que hacer nada. Esperan en orden y los enviaremos en cuanto se resuelva el problema.",
         }
         unavailable_next {
             en: "We retry one event. The others wait until it is delivered.",

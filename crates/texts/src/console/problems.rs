@@ -156,6 +156,10 @@ texts! {
                     es: format!("Este evento no existe o ya no se conserva. El registro conserva los eventos hasta \
                                  {kept_for}."),
                 }
+                ProblemReason::EventRecalled => {
+                    en: "The platform has withdrawn this event, so it cannot be resent.",
+                    es: "La plataforma ha retirado este evento, así que no se puede reenviar.",
+                }
                 ProblemReason::EventWaiting => {
                     en: "This event is already in the queue.",
                     es: "Este evento ya está en cola.",

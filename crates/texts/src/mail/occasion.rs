@@ -15,6 +15,8 @@ pub enum Occasion {
     Manual,
     /// The endpoint was enabled automatically.
     Recovered,
+    /// The outage of its host is over, and an operator has had its events sent.
+    HostRecovered,
     /// More than half of the error quota is used.
     QuotaWarning,
     /// The client certificate expires soon.
@@ -45,6 +47,7 @@ impl Occasion {
         match (notice.cause, DisableReason::parse(&notice.reason)) {
             (Some(cause), _) => Self::of_warning(cause),
             _ if notice.kind == NoticeKind::Enabled => Self::Recovered,
+            _ if notice.kind == NoticeKind::Audit => Self::HostRecovered,
             (_, Some(DisableReason::Exhausted)) => Self::Exhausted,
             (_, Some(DisableReason::Gone)) => Self::Gone,
             (_, Some(DisableReason::Manual)) => Self::Manual,

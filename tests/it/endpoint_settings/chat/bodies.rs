@@ -73,6 +73,7 @@ fn body(format: BodyFormat, locale: &str, event_type: &str, json: &str) -> Value
         contact: None,
         traceparent: None,
         at_ms: 0,
+        waited_ms: 0,
         resend: true,
         original_seq: None,
         first_at_ms: None,

@@ -18,6 +18,9 @@ fn body(site: &Site, method: &str, path: &str) -> Value {
         ("POST", "match") => json!({"event_type": "message.sent", "pattern": {"contact": {"id": [7]}}}),
         ("POST", "verify") => json!({"headers": {"webhook-id": "e1"}, "body": "{}"}),
         ("POST", "recover") => json!({"since": "2020-01-01T00:00:00Z"}),
+        ("POST", "recalls") => {
+            json!({"event_types": ["comment.created"], "since": "2020-01-01T00:00:00Z", "all_workspaces": true})
+        }
         ("PUT", "{workspace}") => json!({"plan": "advanced"}),
         ("PUT", "{channel}") => json!({"url": site.notices.url()}),
         _ => json!({}),
@@ -52,6 +55,7 @@ fn fill(path: &str, endpoint: &str) -> String {
         "{event}" => "e1",
         "{channel}" => "slack",
         "{contact}" => "7",
+        "{host}" => "127.0.0.1",
         "{id}" => "st_0",
         _ if segment.starts_with('{') => panic!("{path} needs a value for {segment}"),
         _ => segment,

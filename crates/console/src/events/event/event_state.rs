@@ -1,6 +1,7 @@
 //! The words for the state of an event at an endpoint. The service decides that state; a waiting event also says why it waits.
 
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::history::EventState;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::records::{Attempt, Consequence, Endpoint};
@@ -15,6 +16,7 @@ pub fn badge(texts: &Texts, state: Option<EventState>) -> Badge {
     match state {
         Some(EventState::Waiting) => ("warn", texts.event_list.waiting),
         Some(EventState::Delivered) => ("healthy", texts.event.delivered),
+        Some(EventState::Skipped(SkipReason::Recalled)) => ("new", texts.outcome.recalled),
         Some(EventState::Skipped(_)) => ("new", texts.event.skipped),
         Some(EventState::Dropped(_)) => ("failing", texts.event.dropped),
         None => ("", texts.workspace_events.unknown),

@@ -71,6 +71,7 @@ impl PreLease {
             event,
             config,
             has_more: false,
+            due_ms: None,
             read_ahead: ReadAhead::default(),
         }
     }

@@ -45,7 +45,7 @@ use crate::store::records::{AttemptRow, Config};
 /// - **Failed with a 429 that our pace has [provoked](crate::settings::found_pace).** The endpoint pauses, and the event keeps
 ///   its attempt. It makes it again after `retry_after`, and after at least [`Self::first_provoked_wait`]. That is also the
 ///   wait of the other lanes whose 429s that pause excuses.
-/// - **Failed with the 429 of a chat service.** The endpoint pauses, and the event keeps its attempt as in an outage.
+/// - **Failed with the 429 of a chat service or a busy host.** The endpoint pauses, and the event keeps its attempt as in an outage.
 /// - **Failed otherwise, in the enable epoch of the lease.** The failure counts in the window of the
 ///   error quota, at the time when the attempt ended. It does not count if another failure of the endpoint has counted
 ///   since the lane was leased. Then `next` applies: the lane waits until that time plus the delay, or the event is
@@ -115,6 +115,8 @@ pub struct Commit {
     pub spread: Duration,
     /// How long the receiver asks to wait before the next attempt.
     pub retry_after: Option<Duration>,
+    /// Whether the endpoint is on a [busy host](crate::store::interventions::BusyHost).
+    pub is_host_busy: bool,
     /// How long ago the attempt ended.
     pub ended_ago: Duration,
     /// The row for the attempts log.
@@ -147,6 +149,7 @@ impl Commit {
             next,
             spread: Duration::ZERO,
             retry_after: None,
+            is_host_busy: false,
             ended_ago: Duration::ZERO,
             row: Arc::new(row),
             wants_next: true,
@@ -205,10 +208,10 @@ impl Commit {
         self.config.failure_scope(self.outcome, self.row.status, &self.row.excerpt, policy)
     }
 
-    /// Whether a chat service has asked for a pause. That uses neither an attempt nor the error quota: while another
-    /// sender fills the channel, every retry would be refused too.
+    /// Whether a chat service or a busy host has asked for a pause. That uses neither an attempt nor the error quota: while
+    /// others fill the channel, every retry would be refused too.
     pub fn is_channel_busy(&self) -> bool {
-        self.config.format.is_chat() && self.row.status == Some(429)
+        (self.config.format.is_chat() || self.is_host_busy) && self.row.status == Some(429)
     }
 
     /// Whether it counts as delivered, although the answer shows that the event has not arrived.

@@ -33,6 +33,10 @@ impl ClockSteps {
         step_ms
     }
 
+    pub fn suspend_expiry(&mut self, partition: Partition, now_ms: u64) {
+        self.expiry_suspended_until_ms.insert(partition, now_ms + EXPIRY_SUSPENSION_MS);
+    }
+
     pub fn is_expiry_suspended(&self, partition: Partition, now_ms: u64) -> bool {
         self.expiry_suspended_until_ms.get(&partition).is_some_and(|until_ms| now_ms < *until_ms)
     }

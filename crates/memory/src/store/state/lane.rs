@@ -292,6 +292,7 @@ impl Lane {
             event: current.event.clone(),
             config: config.clone(),
             has_more: !self.queue.is_empty(),
+            due_ms: None,
             read_ahead: ReadAhead::default(),
         }
     }

@@ -3,8 +3,10 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
+use recadero_core::parsing::host::HostPattern;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::QueryStore;
+use recadero_core::store::interventions::Interventions;
+use recadero_core::store::{InterventionStore, QueryStore};
 
 use super::{DELIVERY_TIME, MINUTE, SECOND, Target, assert_complete_and_in_order};
 use crate::faults::sized;
@@ -220,10 +222,15 @@ async fn a_receiver_that_only_answers_429_is_disabled_even_if_it_has_worked() {
 }
 
 /// 200 workspaces get so many events each, for one host. Returns how many of them are dropped.
-async fn drops_at_a_shared_host(requests_per_second: u32, events: u64) -> usize {
+async fn drops_at_a_shared_host(requests_per_second: u32, events: u64, is_marked_busy: bool) -> usize {
     let limiter = Limiter::FixedWindow;
     let limit = Limit { requests: requests_per_second, period: SECOND, limiter, has_retry_after: false };
     let service = InProcessService::new(Policy::default(), limit.receiver());
+    if is_marked_busy {
+        let mut interventions = Interventions { version: 1, ..Interventions::default() };
+        interventions.mark_busy(&HostPattern::parse("127.0.0.1").unwrap(), service.clock.unix_ms());
+        assert!(service.store.put_interventions(&interventions).await.unwrap());
+    }
     let mut targets = Vec::new();
     for number in 0..200 {
         targets.push(service.create_target(&format!("w{number}"), 1).await);
@@ -253,11 +260,17 @@ async fn drops_at_a_shared_host(requests_per_second: u32, events: u64) -> usize 
 #[tokio::test(start_paused = true)]
 async fn single_events_of_200_workspaces_all_arrive_at_a_host_with_a_limit() {
     for requests_per_second in [20, 50] {
-        assert_eq!(drops_at_a_shared_host(requests_per_second, 1).await, 0);
+        assert_eq!(drops_at_a_shared_host(requests_per_second, 1, false).await, 0);
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn imports_of_200_workspaces_all_arrive_at_a_host_with_a_limit() {
-    assert_eq!(drops_at_a_shared_host(50, sized(100, 1_000)).await, 0);
+    assert_eq!(drops_at_a_shared_host(50, sized(100, 1_000), false).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn backlogs_of_200_workspaces_all_arrive_at_five_a_second_only_if_their_host_is_marked_busy() {
+    assert_eq!(drops_at_a_shared_host(5, 20, true).await, 0);
+    assert!(drops_at_a_shared_host(5, 20, false).await > 0, "spread retries would be enough");
 }

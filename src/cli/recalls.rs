@@ -1,0 +1,196 @@
+//! `recadero events recall` and `recadero recalls`: withdraws events, lists the recalls, and undoes one.
+
+mod deliveries;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::bail;
+use futures_util::{StreamExt, stream};
+use recadero_core::ids::WorkspaceId;
+use recadero_core::process::clock::rfc3339;
+use reqwest::Method;
+use serde_json::json;
+
+use self::deliveries::{Deliveries, Delivery};
+use super::client::{Api, Client, Record, encoded};
+use super::output::{self, count, printable, text};
+use super::progress::Progress;
+use crate::input::flags::{self, Trimmed};
+
+/// The time in which every process learns that a recall is undone.
+const TAKES_EFFECT_WITHIN: Duration = Duration::from_secs(2);
+
+/// The number of endpoints to which events are resent at the same time.
+const ENDPOINTS_AT_ONCE: usize = 8;
+
+const EXAMPLES: &str = "\
+Examples:
+  recadero events recall --type contact.updated --since 20m --all-workspaces --dry-run   See who got which
+  recadero events recall --type contact.updated --since 20m --all-workspaces             Withdraw the others";
+
+/// Withdraw the events of a type and a period that have not been sent
+///
+/// From two seconds on, none of them is sent, even after an endpoint is enabled or they are resent. Other events keep their
+/// order. Publish corrected events afterwards, with new ids. `recadero recalls` lists and undoes recalls. This needs an admin token.
+#[derive(clap::Args, Clone)]
+#[command(after_long_help = EXAMPLES)]
+pub struct Recall {
+    /// Events of these types, comma-separated
+    #[arg(long = "type", visible_alias = "event-type", value_name = "LIST", value_delimiter = ',', required = true)]
+    event_types: Vec<String>,
+    /// Events that Recadero has received since then: a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago
+    #[arg(long, value_name = "TIME", value_parser = flags::time)]
+    since: u64,
+    /// Events that it has received before then; defaults to now, and can be up to 24 hours ahead
+    #[arg(long, value_name = "TIME", value_parser = flags::time)]
+    until: Option<u64>,
+    /// Events of this workspace
+    #[arg(long, value_name = "ID", value_parser = Trimmed(flags::workspace), required_unless_present = "all_workspaces")]
+    workspace: Option<WorkspaceId>,
+    /// Events of every workspace
+    #[arg(long, conflicts_with = "workspace")]
+    all_workspaces: bool,
+    /// Only list the events, with their state at each endpoint; this needs an archive
+    #[arg(long)]
+    dry_run: bool,
+    /// Print the recall as one line of JSON, or with --dry-run a line for each event and endpoint
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    api: Api,
+}
+
+/// List and undo what `recadero events recall` has withdrawn
+#[derive(clap::Args, Clone)]
+pub struct Options {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand, Clone)]
+enum Command {
+    List(List),
+    Undo(Undo),
+}
+
+/// List the recalls that apply, newest first
+#[derive(clap::Args, Clone)]
+struct List {
+    /// Print one line of JSON for each recall
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    api: Api,
+}
+
+/// Undo a recall, and send what it has withdrawn
+///
+/// The events that still wait keep their place. Those that were skipped are resent, and arrive after newer ones. Finding them needs an
+/// archive. If some cannot be resent, the status is 1, and you can run the command again. This needs an admin token.
+#[derive(clap::Args, Clone)]
+struct Undo {
+    /// Id of the recall
+    id: String,
+    /// Print the recall as one line of JSON, with the number of events that were `resent`
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    api: Api,
+}
+
+pub fn run(options: Options) -> anyhow::Result<()> {
+    match options.command {
+        Command::List(options) => super::block_on(list(options)),
+        Command::Undo(options) => super::block_on(undo(options)),
+    }
+}
+
+pub async fn recall(options: Recall) -> anyhow::Result<()> {
+    flags::check_period(Some(options.since), options.until)?;
+    let client = options.api.client()?;
+    let request = json!({
+        "event_types": options.event_types.iter().map(|name| name.trim()).collect::<Vec<_>>(),
+        "since": rfc3339(options.since),
+        "until": options.until.map(rfc3339),
+        "workspace": options.workspace,
+        "all_workspaces": options.all_workspaces,
+        "dry_run": options.dry_run,
+    });
+    let recall = client.post("/v1/recalls", &request).await?;
+    let advice =
+        "those that are received after the period are not withdrawn, so recall again when the queues are empty";
+    match recall.value("waiting_in_rabbitmq").as_u64() {
+        Some(0) => {}
+        Some(waiting) => eprintln!("warning: {waiting} events of any type still wait in RabbitMQ; {advice}"),
+        None => eprintln!("warning: RabbitMQ does not tell whether events still wait there; {advice}"),
+    }
+    if options.dry_run {
+        let found = Deliveries::of(&client, &recall).await?;
+        found.print(options.json)?;
+        return found.require_complete();
+    }
+    output::print(&if options.json { output::json_lines([&recall]) } else { table(&[recall]) })
+}
+
+async fn list(options: List) -> anyhow::Result<()> {
+    let recalls = options.api.client()?.page("/v1/recalls").await?.records;
+    if options.json {
+        return output::print(&output::json_lines(&recalls));
+    }
+    if recalls.is_empty() {
+        eprintln!("no recalls");
+        return Ok(());
+    }
+    output::print(&table(&recalls))
+}
+
+fn table(recalls: &[Record]) -> String {
+    let row = |recall: &Record| {
+        let workspace = recall.value("workspace").as_str().unwrap_or("(all)").to_owned();
+        [recall.text("id"), text(&recall.value("event_types")), workspace, recall.text("since"), recall.text("until")]
+    };
+    output::table(["RECALL", "TYPES", "WORKSPACE", "SINCE", "UNTIL"], recalls.iter().map(row))
+}
+
+async fn undo(options: Undo) -> anyhow::Result<()> {
+    let client = options.api.client()?;
+    let path = format!("/v1/recalls/{}", encoded(options.id.trim()));
+    let recall = Record::parse(&client.send(Method::DELETE, &path, None).await?)?;
+    eprintln!("the recall is undone, and its waiting events are sent; looking for those that were skipped");
+    tokio::time::sleep(TAKES_EFFECT_WITHIN).await;
+    let found = Deliveries::of(&client, &recall).await?;
+    let mut by_endpoint = BTreeMap::<_, Vec<_>>::new();
+    for delivery in found.all.iter().filter(|delivery| delivery.reason.as_deref() == Some("recalled")) {
+        by_endpoint.entry((&delivery.workspace, &delivery.endpoint)).or_default().push(delivery);
+    }
+    let skipped: usize = by_endpoint.values().map(Vec::len).sum();
+    let mut results =
+        stream::iter(by_endpoint.values()).map(|it| resend(&client, it)).buffer_unordered(ENDPOINTS_AT_ONCE);
+    let (mut resent, progress) = (0, Progress::default());
+    while let Some(events) = results.next().await {
+        resent += events;
+        progress.report(|| format!("{resent} of {skipped} resent"));
+    }
+    if options.json {
+        output::print(&output::json_lines([&recall.with_value("resent", &resent.into())]))?;
+    } else {
+        output::print(&format!("{} resent\n", count(resent, "event")))?;
+    }
+    if resent < skipped {
+        bail!("{} could not be resent; run the command again for the rest", count(skipped - resent, "event"));
+    }
+    found.require_complete()
+}
+
+/// Resends events to one endpoint, in order. Returns their number.
+async fn resend(client: &Client, deliveries: &[&Delivery]) -> usize {
+    let mut resent = 0;
+    for delivery in deliveries {
+        match client.send(Method::POST, &format!("{}/resend", delivery.path()), Some(&json!({}))).await {
+            Ok(_) => resent += 1,
+            Err(error) => eprintln!("{}", printable(&error.to_string())),
+        }
+    }
+    resent
+}
