@@ -33,6 +33,7 @@ services:
       - ./deploy/rabbitmq/rabbitmq.conf:/etc/rabbitmq/rabbitmq.conf:ro
       - ./deploy/rabbitmq/enabled_plugins:/etc/rabbitmq/enabled_plugins:ro
       - ./deploy/compose/rabbitmq/trial.conf:/etc/rabbitmq/conf.d/20-trial.conf:ro
+      - ./deploy/compose/rabbitmq/timestamps.conf:/etc/rabbitmq/conf.d/30-timestamps.conf:ro
       - ./deploy/compose/rabbitmq/definitions:/etc/rabbitmq/definitions:ro
       - rabbitmq:/var/lib/rabbitmq
     ports: ["127.0.0.1:5672:5672", "127.0.0.1:15672:15672"]

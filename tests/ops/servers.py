@@ -199,6 +199,9 @@ class Site:
                 shutil.copytree(source, directory / name)
             else:
                 (directory / name).write_text(source.read_text().replace("/etc/rabbitmq", str(directory)))
+        if not prefix:
+            # Debian's RabbitMQ can be older than the Compose file's, and 3.10 does not start with this setting.
+            (directory / "conf.d/30-timestamps.conf").unlink(missing_ok=True)
         (directory / "conf.d/90-ports.conf").write_text(
             f"listeners.tcp.1 = 127.0.0.1:{self.ports['amqp']}\n"
             + f"management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = {self.ports['management']}\n"

@@ -22,6 +22,8 @@ metadata:
 data:
   enabled_plugins: |
     [rabbitmq_consistent_hash_exchange,rabbitmq_management,rabbitmq_prometheus].
+  timestamps.conf: |
+    message_interceptors.incoming.set_header_timestamp.overwrite = true
 {{- range $server, $of := $servers }}
 ---
 apiVersion: v1
@@ -92,13 +94,14 @@ spec:
             - {name: data, mountPath: {{ $of.data }}}
             - {name: tmp, mountPath: /tmp}
             {{- if eq $server "rabbitmq" }}
-            - {name: plugins, mountPath: /etc/rabbitmq/enabled_plugins, subPath: enabled_plugins}
+            - {name: config, mountPath: /etc/rabbitmq/enabled_plugins, subPath: enabled_plugins}
+            - {name: config, mountPath: /etc/rabbitmq/conf.d/30-timestamps.conf, subPath: timestamps.conf}
             {{- end }}
       volumes:
         - {name: data, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
         {{- if eq $server "rabbitmq" }}
-        - {name: plugins, configMap: {name: {{ $name }}-trial-rabbitmq}}
+        - {name: config, configMap: {name: {{ $name }}-trial-rabbitmq}}
         {{- end }}
 {{- end }}
 {{- end }}
