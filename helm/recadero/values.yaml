@@ -199,6 +199,8 @@ config:
   signature: ""
   # Header User-Agent of requests to endpoints. Empty means Recadero's name and version.
   user-agent: ""
+  # Name the workspace in the header X-Webhook-Workspace. Turn it off if receivers must not learn its id.
+  workspace-header: true
   # Plans that include webhooks, or "*" for a platform without plans. Empty: advanced,enterprise, or "*" with the preset.
   # @schema {$ref: "#/definitions/names"}
   entitled-plans: ""
@@ -875,7 +877,7 @@ extraObjects: []
 trial:
   # Deploy RabbitMQ and Redis without persistence.
   enabled: false
-  # RabbitMQ image.
+  # RabbitMQ image, of version 3.12 or later.
   rabbitmqImage: rabbitmq:3.13-management
   # Redis image.
   redisImage: redis:7.4

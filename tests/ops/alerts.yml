@@ -18,6 +18,7 @@ healthy:
   recadero_build_info{S,instance="a",version="1"}: 1x120
   recadero_build_info{S,instance="b",version="1"}: 1x120
   recadero_build_info{S,instance="c",version="1"}: 1x120
+  process_start_time_seconds{S,instance="a"}: -3600x120
   recadero_role_processes{S,instance="a",role="router",state="working"}: 2x120
   recadero_role_processes{S,instance="a",role="router",state="unknown"}: 0x120
   recadero_role_processes{S,instance="a",role="deliverer",state="working"}: 2x120
@@ -52,7 +53,6 @@ healthy:
   recadero_archive_waiting_max_bytes{S,instance="a"}: 1000x120
   recadero_refill_stall_seconds{S,instance="a"}: 4x120
   # A process without an archive.
-  recadero_archive_waiting_bytes{S,instance="b"}: 0x120
   recadero_archive_waiting_max_bytes{S,instance="b"}: 0x120
   recadero_rejected_queue_messages{S,instance="a"}: 0x120
   recadero_events_expired_total{S,instance="a"}: 3x120
@@ -75,10 +75,15 @@ healthy:
   recadero_delivery_latency_seconds_bucket{S,instance="a",queued="false",le="5"}: 0+598x120
   recadero_delivery_latency_seconds_bucket{S,instance="a",queued="false",le="180"}: 0+600x120
   recadero_delivery_latency_seconds_bucket{S,instance="a",queued="false",le="+Inf"}: 0+600x120
-  recadero_delivery_latency_seconds_count{S,instance="a",queued="false"}: 0+600x120
   recadero_delivery_latency_seconds_bucket{S,instance="a",queued="true",le="0.1"}: 0+1x120
   recadero_delivery_latency_seconds_bucket{S,instance="a",queued="true",le="180"}: 0+50x120
   recadero_delivery_latency_seconds_bucket{S,instance="a",queued="true",le="+Inf"}: 0+60x120
+  recadero_first_attempt_delay_seconds_bucket{S,instance="a",share="platform",le="2"}: 0+598x120
+  recadero_first_attempt_delay_seconds_count{S,instance="a",share="platform"}: 0+600x120
+  recadero_first_attempt_delay_seconds_bucket{S,instance="a",share="total",le="2"}: 0+540x120
+  recadero_first_attempt_delay_seconds_count{S,instance="a",share="total"}: 0+600x120
+  recadero_deliveries_paused{S,instance="a"}: 0x120
+  recadero_deliveries_paused{S,instance="b"}: 0x120
   recadero_delivery_attempts_total{S,instance="a",outcome="delivered",reason=""}: 0+600x120
   recadero_delivery_attempts_total{S,instance="a",outcome="failed",reason="timeout"}: 0+6x120
   recadero_delivery_attempts_total{S,instance="a",outcome="failed",reason="status"}: 0+6x120
@@ -134,6 +139,13 @@ cases:
       'recadero_role_processes{S,instance="a",role="notifier",state="working"}': 2x20 0x60
     at: 28m
     fires: [RecaderoNoDeliverer, RecaderoNoApi, RecaderoNoNotifier]
+  - name: Redis fills up while no deliverer measures it
+    without: [recadero_store_memory_, recadero_backlog_, recadero_endpoints, recadero_archive_, recadero_refill_, recadero_deliveries_]
+    set:
+      'recadero_role_processes{S,instance="a",role="deliverer",state="working"}': 0x120
+      'recadero_intake_stopped{S,instance="a",reason="store_full"}': 0x20 1x60
+    at: 28m
+    fires: [RecaderoNoDeliverer, RecaderoIntakeStopped]
   - name: the only deliverer restarts
     set:
       'recadero_role_processes{S,instance="a",role="deliverer",state="working"}': 1x20 0x3 1x60
@@ -299,6 +311,30 @@ cases:
     at: 25m
     fires: [RecaderoEventIdConflicts]
 
+  - name: a pause is forgotten, and events grow old in it
+    set:
+      'recadero_deliveries_paused{S,instance="a"}': 0x9 1x110
+      'recadero_deliveries_paused{S,instance="b"}': 0x9 1x110
+      'recadero_backlog_oldest_age_seconds{S,instance="a"}': 0x9 0+60x110
+      'recadero_backlog_oldest_enabled_age_seconds{S,instance="a"}': 0x9 0+60x110
+    at: 1h40m
+    fires: [RecaderoDeliveriesPaused]
+  - name: the only process is replaced during a pause
+    without: [recadero_deliveries_paused]
+    set:
+      'recadero_deliveries_paused{S,instance="a"}': 0x9 1x19 stale
+      'recadero_deliveries_paused{S,instance="d"}': _x33 0 1x60
+    at: 42m
+    fires: [RecaderoDeliveriesPaused]
+  - name: a pause has lasted for less than half an hour
+    set: {'recadero_deliveries_paused{S,instance="a"}': 0x9 1x110}
+    at: 38m
+    fires: []
+  - name: a long pause has ended
+    set: {'recadero_deliveries_paused{S,instance="a"}': 0x9 1x39 0x60}
+    at: 56m
+    fires: []
+
   - name: an old event waits for an enabled endpoint, and older ones for a disabled endpoint
     set:
       'recadero_backlog_oldest_age_seconds{S,instance="a"}': 90000+60x120
@@ -409,21 +445,39 @@ cases:
     fires: []
 
   - name: a third of the events arrive late
-    set: {'recadero_delivery_latency_seconds_bucket{S,instance="a",queued="false",le="5"}': 0+598x40 23920+420x80}
+    set: {'recadero_first_attempt_delay_seconds_bucket{S,instance="a",share="platform",le="2"}': 0+598x40 23920+420x80}
     at: 2h
     fires: [RecaderoDeliveryObjectiveFastBurn, RecaderoDeliveryObjectiveSlowBurn]
   - name: a third of the events arrived late for fifteen minutes, an hour ago
-    set: {'recadero_delivery_latency_seconds_bucket{S,instance="a",queued="false",le="5"}': 0+598x30 17940+420x15 24240+600x75}
+    set: {'recadero_first_attempt_delay_seconds_bucket{S,instance="a",share="platform",le="2"}': 0+598x30 17940+420x15 24240+600x75}
     at: 2h
     fires: [RecaderoDeliveryObjectiveSlowBurn]
   - name: 2 % of the events arrive late
-    set: {'recadero_delivery_latency_seconds_bucket{S,instance="a",queued="false",le="5"}': 0+588x120}
+    set: {'recadero_first_attempt_delay_seconds_bucket{S,instance="a",share="platform",le="2"}': 0+588x120}
     at: 2h
     fires: [RecaderoDeliveryObjectiveSlowBurn]
+  - name: half of the events wait for their receivers
+    set: {'recadero_first_attempt_delay_seconds_bucket{S,instance="a",share="total",le="2"}': 0+300x120}
+    at: 2h
+    fires: []
+  - name: after an outage, a new deliverer sends all late events before its first scrape
+    set:
+      'process_start_time_seconds{S,instance="d"}': _x40 2380x60
+      'recadero_first_attempt_delay_seconds_bucket{S,instance="d",share="platform",le="2"}': _x40 0x60
+      'recadero_first_attempt_delay_seconds_count{S,instance="d",share="platform"}': _x40 12000x60
+    at: 42m
+    fires: [RecaderoDeliveryObjectiveFastBurn]
+  - name: an old deliverer, which once had late events, is scraped again
+    set:
+      'process_start_time_seconds{S,instance="d"}': _x40 -3600x60
+      'recadero_first_attempt_delay_seconds_bucket{S,instance="d",share="platform",le="2"}': _x40 0x60
+      'recadero_first_attempt_delay_seconds_count{S,instance="d",share="platform"}': _x40 12000x60
+    at: 42m
+    fires: []
   - name: the only event of the hour arrives late
     set:
-      'recadero_delivery_latency_seconds_bucket{S,instance="a",queued="false",le="5"}': 0x120
-      'recadero_delivery_latency_seconds_count{S,instance="a",queued="false"}': 0x20 1x60
+      'recadero_first_attempt_delay_seconds_bucket{S,instance="a",share="platform",le="2"}': 0x120
+      'recadero_first_attempt_delay_seconds_count{S,instance="a",share="platform"}': 0x20 1x60
     at: 24m
     fires: []
 

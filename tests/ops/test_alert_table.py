@@ -52,7 +52,8 @@ def seconds(duration):
 
 
 def scaled_rules(job):
-    text = read(ALERTS).replace('job="recadero"', f'job="{job}"').replace("0.9 * 300", f"0.9 * {300 // SCALE}")
+    text = read(ALERTS).replace('job="recadero"', f'job="{job}"')
+    text = re.sub(r"(?<=[*<] )300\b", str(300 // SCALE), text)
     return re.sub(r"(?<=\[)\d+[mhd](?=\])|(?<=for: )\d+[mhd]", lambda found: f"{seconds(found[0]) // SCALE}s", text)
 
 

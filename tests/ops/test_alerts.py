@@ -69,7 +69,7 @@ class Alerts(unittest.TestCase):
 
     def test_every_selector_names_the_installation(self):
         for rule in rules():
-            metrics = re.findall(r"\b(?:recadero[_:][\w:]+|up)\b", rule["expr"])
+            metrics = re.findall(r"\b(?:recadero[_:][\w:]+|process_\w+|up)\b", rule["expr"])
             self.assertTrue(metrics, rule)
             self.assertEqual(rule["expr"].count("{" + SELECTOR), len(metrics), rule)
 

@@ -26,7 +26,7 @@ RELEASE = {"namespace": "staging", "job": "hooks-recadero-ops"}
 
 def selectors(expression):
     """Returns the selectors of an expression. Each is also a valid query."""
-    return re.findall(r'\b(?:recadero[_:][\w:]+|up)\b\{[^}]*\}', expression)
+    return re.findall(r'\b(?:recadero[_:][\w:]+|process_\w+|up)\b\{[^}]*\}', expression)
 
 
 def for_prometheus(query, variables):
@@ -129,8 +129,9 @@ class Live(unittest.TestCase):
 
     def test_metrics_are_valid_and_match_the_contract(self):
         url = self.site.url("ops", "/metrics")
-        # Routers look at the queues every few seconds.
-        until("the first look at the queues", lambda: "recadero_intake_queue_messages" in get(url))
+        # A gauge is absent until its first measurement.
+        for name in sorted(contract_metrics()):
+            until(name, lambda name=name: f"# TYPE {name} " in get(url))
         metrics = get(url)
         self.assertEqual(set(re.findall(r"^# TYPE (\w+) ", metrics, re.M)), contract_metrics())
         done = subprocess.run(["promtool", "check", "metrics"], input=metrics, capture_output=True, text=True)

@@ -119,7 +119,7 @@ class Metrics(unittest.TestCase):
 
 def units(query):
     """Returns the Grafana units that are right for a query."""
-    if 'le=~"5' in query or "_fds" in query:
+    if 'le=~"2' in query or "_fds" in query:
         return {"percentunit"}
     if "cpu_seconds" in query:
         return {"short"}

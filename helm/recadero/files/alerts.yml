@@ -55,7 +55,7 @@ groups:
           summary: No process delivers events.
           description: >-
             No deliverer of {{ $labels.job }} works: there is none, or it hangs, or it cannot use Redis. Events wait in
-            Redis, in order.
+            Redis, in order. Only deliverers measure its memory and the backlogs, so the alerts about those cannot fire.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderonodeliverer
       - alert: RecaderoNoApi
         expr: recadero:role_performers:max{job="recadero",role="api"} == 0
@@ -261,8 +261,8 @@ groups:
         annotations:
           summary: Redis is full, and intake has stopped.
           description: >-
-            Redis uses {{ $value | humanizePercentage }} of maxmemory. Deliveries continue and free memory. New events
-            wait in RabbitMQ, in order.
+            Redis uses {{ $value | humanizePercentage }} of maxmemory. Deliveries continue and free memory, unless they
+            are paused. New events wait in RabbitMQ, in order.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorefull
       - alert: RecaderoStoreFullSoon
         # More than half full, and full within four hours at the growth rate of the last hour. History that grows does not count.
@@ -414,9 +414,22 @@ groups:
 
   - name: recadero-delivery
     rules:
+      - alert: RecaderoDeliveriesPaused
+        # The window bridges a restart of the only process. A longer absence has its own alert.
+        expr: max by (namespace, job) (max_over_time(recadero_deliveries_paused{job="recadero"}[5m])) > 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: All deliveries have been paused for half an hour.
+          description: >-
+            An operator has paused the deliveries of {{ $labels.job }}. Events wait in order until somebody runs
+            `recadero deliveries resume`. This alert ends five minutes after that.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderodeliveriespaused
       - alert: RecaderoOldestEventTooOld
-        # Enabled endpoints only: events of disabled and paused endpoints wait by design.
-        expr: max by (namespace, job) (recadero_backlog_oldest_enabled_age_seconds{job="recadero"}) > 3600
+        # Enabled endpoints only: events of disabled and paused endpoints wait by design, as all do in a pause of deliveries.
+        expr: |
+          max by (namespace, job) (recadero_backlog_oldest_enabled_age_seconds{job="recadero"}) > 3600
+          unless max by (namespace, job) (recadero_deliveries_paused{job="recadero"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -542,7 +555,7 @@ groups:
 
   # Service level objectives over 30 days:
   #
-  #   delivery   99 % of events arrive within 5 s, unless they had to wait for their receiver (queued="true")
+  #   delivery   99 % of first attempts begin within 2 s, without the time spent waiting for the receiver (share="platform")
   #   intake     99.5 % of the time, no event waits longer than 30 s in RabbitMQ
   #
   # An alert compares the share of errors with the budget (1 % and 0.5 %) over a long window, and over a short one, which
@@ -550,42 +563,47 @@ groups:
   # for five days.
   - name: recadero-objectives
     rules:
-      - record: recadero:late_deliveries:ratio_rate5m
-        # Prometheus 3 writes the label as 5.0.
+      - record: recadero:first_attempts:increase5m
+        # `increase` ignores what a new process has counted before its first scrape. After an outage of the deliverers, those
+        # are the late events. So a process that is younger than the window contributes its whole count.
         expr: |
-          1 - sum by (namespace, job) (
-            rate(recadero_delivery_latency_seconds_bucket{job="recadero",queued="false",le=~"5(\\.0)?"}[5m])
+          sum by (namespace, job) (
+            recadero_first_attempt_delay_seconds_count{job="recadero",share="platform"}
+            and on (instance) time() - process_start_time_seconds{job="recadero"} < 300
+            or increase(recadero_first_attempt_delay_seconds_count{job="recadero",share="platform"}[5m])
           )
-          / sum by (namespace, job) (rate(recadero_delivery_latency_seconds_count{job="recadero",queued="false"}[5m]))
+      - record: recadero:timely_first_attempts:increase5m
+        # Prometheus 3 writes the label as 2.0.
+        expr: |
+          sum by (namespace, job) (
+            recadero_first_attempt_delay_seconds_bucket{job="recadero",share="platform",le=~"2(\\.0)?"}
+            and on (instance) time() - process_start_time_seconds{job="recadero"} < 300
+            or increase(recadero_first_attempt_delay_seconds_bucket{job="recadero",share="platform",le=~"2(\\.0)?"}[5m])
+          )
+      - record: recadero:late_deliveries:ratio_rate5m
+        expr: |
+          1 - recadero:timely_first_attempts:increase5m{job="recadero"} / recadero:first_attempts:increase5m{job="recadero"}
       - record: recadero:late_deliveries:ratio_rate30m
         expr: |
-          1 - sum by (namespace, job) (
-            rate(recadero_delivery_latency_seconds_bucket{job="recadero",queued="false",le=~"5(\\.0)?"}[30m])
-          )
-          / sum by (namespace, job) (rate(recadero_delivery_latency_seconds_count{job="recadero",queued="false"}[30m]))
+          1 - sum_over_time(recadero:timely_first_attempts:increase5m{job="recadero"}[30m])
+          / sum_over_time(recadero:first_attempts:increase5m{job="recadero"}[30m])
       - record: recadero:late_deliveries:ratio_rate1h
         expr: |
-          1 - sum by (namespace, job) (
-            rate(recadero_delivery_latency_seconds_bucket{job="recadero",queued="false",le=~"5(\\.0)?"}[1h])
-          )
-          / sum by (namespace, job) (rate(recadero_delivery_latency_seconds_count{job="recadero",queued="false"}[1h]))
+          1 - sum_over_time(recadero:timely_first_attempts:increase5m{job="recadero"}[1h])
+          / sum_over_time(recadero:first_attempts:increase5m{job="recadero"}[1h])
       - record: recadero:late_deliveries:ratio_rate6h
         expr: |
-          1 - sum by (namespace, job) (
-            rate(recadero_delivery_latency_seconds_bucket{job="recadero",queued="false",le=~"5(\\.0)?"}[6h])
-          )
-          / sum by (namespace, job) (rate(recadero_delivery_latency_seconds_count{job="recadero",queued="false"}[6h]))
+          1 - sum_over_time(recadero:timely_first_attempts:increase5m{job="recadero"}[6h])
+          / sum_over_time(recadero:first_attempts:increase5m{job="recadero"}[6h])
       - record: recadero:late_deliveries:ratio_rate3d
         expr: |
-          1 - sum by (namespace, job) (
-            rate(recadero_delivery_latency_seconds_bucket{job="recadero",queued="false",le=~"5(\\.0)?"}[3d])
-          )
-          / sum by (namespace, job) (rate(recadero_delivery_latency_seconds_count{job="recadero",queued="false"}[3d]))
+          1 - sum_over_time(recadero:timely_first_attempts:increase5m{job="recadero"}[3d])
+          / sum_over_time(recadero:first_attempts:increase5m{job="recadero"}[3d])
       - record: recadero:intake_late:bool
         expr: |
           max by (namespace, job) (recadero_intake_queue_lag_seconds{job="recadero"} > bool 30)
       - alert: RecaderoDeliveryObjectiveFastBurn
-        # With few deliveries, a single late one would be a large share.
+        # With fewer than 100 events in an hour, a single late one would be a large share.
         expr: |
           (
             recadero:late_deliveries:ratio_rate1h{job="recadero"} > 14.4 * 0.01
@@ -595,14 +613,14 @@ groups:
             and recadero:late_deliveries:ratio_rate30m{job="recadero"} > 6 * 0.01
           )
           and
-          sum by (namespace, job) (increase(recadero_delivery_latency_seconds_count{job="recadero",queued="false"}[1h])) > 100
+          12 * avg_over_time(recadero:first_attempts:increase5m{job="recadero"}[1h]) > 100
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Many events arrive later than 5 seconds, although their receivers are healthy.
+          summary: Many events are more than 2 seconds late, for a cause on our side.
           description: >-
-            {{ $value | humanizePercentage }} of the events of {{ $labels.job }} that did not have to wait for their
-            receiver took longer than 5 seconds. The objective is 1 %.
+            {{ $value | humanizePercentage }} of the events of {{ $labels.job }} waited longer than 2 seconds for their
+            first attempt, without the time spent waiting for their receiver. A pause counts too. The objective is 1 %.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderodeliveryobjectivefastburn
       - alert: RecaderoDeliveryObjectiveSlowBurn
         expr: |
@@ -613,8 +631,8 @@ groups:
         annotations:
           summary: More events arrive late than the objective for deliveries allows.
           description: >-
-            {{ $value | humanizePercentage }} of the events of {{ $labels.job }} that did not have to wait for their
-            receiver took longer than 5 seconds in the last three days. The objective is 1 %.
+            {{ $value | humanizePercentage }} of the events of {{ $labels.job }} in the last three days waited longer
+            than 2 seconds for their first attempt, without the time spent waiting for their receiver. The objective is 1 %.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderodeliveryobjectiveslowburn
       - alert: RecaderoIntakeObjectiveFastBurn
         expr: |
