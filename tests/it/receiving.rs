@@ -7,3 +7,4 @@ mod examples;
 mod json_writers;
 mod other_programs;
 mod virtual_time;
+mod workspace_header;

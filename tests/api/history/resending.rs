@@ -76,7 +76,7 @@ async fn an_event_has_its_payload_headers_as_sent_and_attempts(kind: StoreKind) 
             "webhook-timestamp": seconds,
             "webhook-signature": format!("v1,{}", standard.as_str()), "x-api-key": "(hidden)",
             "x-webhook-signature": secret.sign_body(payload.as_bytes()).as_str(), "x-webhook-attempt": "2",
-            "x-webhook-event": "message.sent", "x-webhook-sequence": "1",
+            "x-webhook-event": "message.sent", "x-webhook-sequence": "1", "x-webhook-workspace": "acme",
         })
     );
     assert!(!shown.text.contains("s3cret"));

@@ -99,6 +99,7 @@ async fn the_nine_event_types_are_delivered_with_exact_bodies_and_headers() {
             "X-Webhook-Event",
             "X-Webhook-Sequence",
             "X-Webhook-Signature",
+            "X-Webhook-Workspace",
             "traceparent",
             "webhook-id",
             "webhook-signature",

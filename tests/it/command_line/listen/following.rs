@@ -62,6 +62,7 @@ async fn a_forwarded_event_verifies_with_the_standard_webhooks_library() {
         let delivered = EVENT.replace(r"\u00e9", "é");
         assert_eq!((request.method.as_str(), request.path.as_str(), request.text()), ("POST", "/hooks", &*delivered));
         assert_eq!(request.header("x-webhook-event"), Some("order.paid"));
+        assert_eq!(request.header("x-webhook-workspace"), Some("acme"));
         assert_eq!(request.header("x-hub-signature-256").is_some(), secret == SECRET);
         let headers = json!(request.headers.iter().cloned().collect::<BTreeMap<_, _>>()).to_string();
         let verify =
