@@ -25,6 +25,8 @@ function publish(channel, eventType, eventId, event) {
         messageId: eventId,
         headers: {
           workspace_id: WORKSPACE,
+          // Optional: lets Recadero measure how long the event waits in RabbitMQ.
+          timestamp_in_ms: Date.now(),
           // Optional: makes the delivery part of your trace.
           traceparent: `00-${randomBytes(16).toString("hex")}-${randomBytes(8).toString("hex")}-01`,
         },

@@ -6,6 +6,7 @@
 import json
 import os
 import secrets
+import time
 
 import pika
 
@@ -25,6 +26,8 @@ def publish(channel, event_type, event_id, event):
             message_id=event_id,
             headers={
                 "workspace_id": WORKSPACE,
+                # Optional: lets Recadero measure how long the event waits in RabbitMQ.
+                "timestamp_in_ms": time.time_ns() // 1_000_000,
                 # Optional: makes the delivery part of your trace.
                 "traceparent": f"00-{secrets.token_hex(16)}-{secrets.token_hex(8)}-01",
             },

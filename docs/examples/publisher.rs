@@ -4,6 +4,8 @@
 //! AMQP_URL=amqp://guest:guest@127.0.0.1:5672/%2f WORKSPACE=acme cargo run --example publisher
 //! ```
 
+use std::time::UNIX_EPOCH;
+
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation, Connection, ConnectionProperties};
@@ -19,6 +21,9 @@ const PERSISTENT: u8 = 2;
 async fn publish(channel: &Channel, workspace: &str, event_type: &str, event_id: &str, event: &Value) -> Result<()> {
     let mut headers = FieldTable::default();
     headers.insert("workspace_id".into(), AMQPValue::LongString(workspace.into()));
+    // Optional: lets Recadero measure how long the event waits in RabbitMQ.
+    let now_ms = UNIX_EPOCH.elapsed()?.as_millis().try_into()?;
+    headers.insert("timestamp_in_ms".into(), AMQPValue::LongLongInt(now_ms));
     // Optional: makes the delivery part of your trace.
     let traceparent = format!("00-{:032x}-{:016x}-01", rand::random::<u128>(), rand::random::<u64>());
     headers.insert("traceparent".into(), AMQPValue::LongString(traceparent.into()));

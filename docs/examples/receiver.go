@@ -4,6 +4,7 @@
 //
 // Set WEBHOOK_SCHEME=body to check X-Webhook-Signature instead of webhook-signature.
 // While you rotate the secret, list both secrets: WEBHOOK_SECRET=whsec_new...,whsec_previous...
+// For several workspaces, name the owner of each secret: WEBHOOK_SECRET="acme whsec_...,globex whsec_..."
 package main
 
 import (
@@ -60,15 +61,37 @@ func sign(key []byte, parts ...[]byte) string {
 	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
+// verifiedWorkspace returns the workspace of a request, and false if no secret has signed it. X-Webhook-Workspace is not
+// signed, so a secret with an owner is valid only for that workspace.
+func verifiedWorkspace(header http.Header, body []byte) (string, bool) {
+	verify := verifyStandard
+	if os.Getenv("WEBHOOK_SCHEME") == "body" {
+		verify = verifyBody
+	}
+	claimed := header.Get("X-Webhook-Workspace")
+	for _, entry := range strings.Split(os.Getenv("WEBHOOK_SECRET"), ",") {
+		owner, secret, hasOwner := strings.Cut(entry, " ")
+		if !hasOwner {
+			owner, secret = claimed, entry
+		}
+		// Anyone can sign with an empty secret.
+		if secret != "" && (claimed == "" || claimed == owner) && verify(secret, header, body) {
+			return owner, true
+		}
+	}
+	return "", false
+}
+
 type event struct {
-	ID      string
-	Payload json.RawMessage
+	ID        string
+	Payload   json.RawMessage
+	workspace string
 }
 
 // eventsOf returns the events of a request, in order, and false if it is not a valid batch.
 func eventsOf(header http.Header, body []byte) ([]event, bool) {
 	if header.Get("X-Webhook-Batch") == "" {
-		return []event{{header.Get("webhook-id"), body}}, true
+		return []event{{ID: header.Get("webhook-id"), Payload: body}}, true
 	}
 	// An event can arrive again in a batch with another webhook-id, so recognise repeats by the id of each member.
 	var batch struct{ Events []event }
@@ -77,32 +100,18 @@ func eventsOf(header http.Header, body []byte) ([]event, bool) {
 }
 
 func main() {
-	verify := verifyStandard
-	if os.Getenv("WEBHOOK_SCHEME") == "body" {
-		verify = verifyBody
-	}
-	// During a rotation, either secret can match. Ignore empty entries: anyone can sign with an empty secret.
-	secrets := strings.FieldsFunc(os.Getenv("WEBHOOK_SECRET"), func(r rune) bool { return r == ',' })
-	verified := func(header http.Header, body []byte) bool {
-		for _, secret := range secrets {
-			if verify(secret, header, body) {
-				return true
-			}
-		}
-		return false
-	}
 	port := os.Getenv("PORT")
 	if port == "" {
 		port = "3000"
 	}
 
-	// The ids of all events received so far. In production, use a unique column, and write it in the transaction that
-	// stores the event.
+	// The workspace and id of all events received so far. In production, use a unique key, and write it in the
+	// transaction that stores the event.
 	var seen sync.Map
 	work := make(chan event, 1000)
 	go func() {
 		for event := range work {
-			fmt.Println("handled", event.ID, len(event.Payload))
+			fmt.Println("handled", event.ID, len(event.Payload), event.workspace)
 		}
 	}()
 
@@ -113,7 +122,8 @@ func main() {
 			w.WriteHeader(http.StatusRequestEntityTooLarge)
 			return
 		}
-		if !verified(r.Header, body) {
+		workspace, verified := verifiedWorkspace(r.Header, body)
+		if !verified {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
@@ -131,7 +141,8 @@ func main() {
 			return
 		}
 		for _, event := range events {
-			if _, known := seen.LoadOrStore(event.ID, true); !known {
+			if _, known := seen.LoadOrStore([2]string{workspace, event.ID}, true); !known {
+				event.workspace = workspace
 				work <- event
 			}
 		}

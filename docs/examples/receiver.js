@@ -4,12 +4,12 @@
 //
 // Set WEBHOOK_SCHEME=body to check X-Webhook-Signature instead of webhook-signature.
 // While you rotate the secret, list both secrets: WEBHOOK_SECRET=whsec_new...,whsec_previous...
+// For several workspaces, name the owner of each secret: WEBHOOK_SECRET="acme whsec_...,globex whsec_..."
 
 const { createHmac, timingSafeEqual } = require("node:crypto");
 const { createServer } = require("node:http");
 
-// Ignore empty entries: anyone can sign with an empty secret.
-const SECRETS = process.env.WEBHOOK_SECRET.split(",").filter((secret) => secret !== "");
+const SECRETS = process.env.WEBHOOK_SECRET.split(",");
 const TOLERANCE_SECONDS = 5 * 60;
 const BODY_BYTES_MAX = 16 << 20;
 
@@ -37,6 +37,18 @@ function isEqual(signature, expected) {
   return a.length === b.length && timingSafeEqual(a, b);
 }
 
+// Returns the workspace of a request, or null if no secret has signed it. X-Webhook-Workspace is not signed, so a secret
+// with an owner is valid only for that workspace.
+function verifiedWorkspace(headers, body) {
+  const claimed = headers["x-webhook-workspace"] ?? "";
+  for (const entry of SECRETS) {
+    const [owner, secret] = entry.match(/^(.*?) (.*)$/)?.slice(1) ?? [claimed, entry];
+    // Anyone can sign with an empty secret.
+    if (secret !== "" && ["", owner].includes(claimed) && verify(secret, headers, body)) return owner;
+  }
+  return null;
+}
+
 // Returns the id and the JSON of each event in a request, in order, or null if it is not a valid batch.
 function eventsOf(headers, body) {
   if (!("x-webhook-batch" in headers)) return [[headers["webhook-id"], body]];
@@ -50,13 +62,13 @@ function eventsOf(headers, body) {
 
 const verify = process.env.WEBHOOK_SCHEME === "body" ? verifyBody : verifyStandard;
 
-// The ids of all events received so far. In production, use a unique column, and write it in the transaction that
-// stores the event.
+// The workspace and id of all events received so far. In production, use a unique key, and write it in the
+// transaction that stores the event.
 const seen = new Set();
 
 // Processes an event after the response.
-function handle(id, body) {
-  console.log("handled", id, body.length);
+function handle(workspace, id, body) {
+  console.log("handled", id, body.length, workspace);
 }
 
 const server = createServer(async (request, response) => {
@@ -69,17 +81,17 @@ const server = createServer(async (request, response) => {
     chunks.push(chunk);
   }
   const body = Buffer.concat(chunks);
-  // During a rotation, either secret can match.
-  const verified = SECRETS.some((secret) => verify(secret, request.headers, body));
-  if (!verified) return response.writeHead(401).end();
+  const workspace = verifiedWorkspace(request.headers, body);
+  if (workspace === null) return response.writeHead(401).end();
   // A new URL has to confirm that it wants events.
   if (request.headers["x-webhook-event"] === "endpoint.verification") return response.end(JSON.parse(body).challenge);
   const events = eventsOf(request.headers, body);
   if (events === null) return response.writeHead(400).end();
   for (const [id, payload] of events) {
-    if (seen.has(id)) continue;
-    seen.add(id);
-    setImmediate(handle, id, payload);
+    const key = JSON.stringify([workspace, id]);
+    if (seen.has(key)) continue;
+    seen.add(key);
+    setImmediate(handle, workspace, id, payload);
   }
   // Respond immediately, also to a duplicate.
   response.writeHead(200).end();

@@ -5,6 +5,7 @@
 //
 // Set WEBHOOK_SCHEME=body to check X-Webhook-Signature instead of webhook-signature.
 // While you rotate the secret, list both secrets: WEBHOOK_SECRET=whsec_new...,whsec_previous...
+// For several workspaces, name the owner of each secret: WEBHOOK_SECRET="acme whsec_...,globex whsec_..."
 
 const TOLERANCE_SECONDS = 5 * 60;
 
@@ -33,6 +34,22 @@ function verify_body(string $secret, string $body): bool
     return hash_equals($expected, $_SERVER['HTTP_X_WEBHOOK_SIGNATURE'] ?? '');
 }
 
+// Returns the workspace of a request, or null if no secret has signed it. X-Webhook-Workspace is not signed, so a secret
+// with an owner is valid only for that workspace.
+function verified_workspace(string $body): ?string
+{
+    $verify = getenv('WEBHOOK_SCHEME') === 'body' ? 'verify_body' : 'verify_standard';
+    $claimed = $_SERVER['HTTP_X_WEBHOOK_WORKSPACE'] ?? '';
+    foreach (explode(',', getenv('WEBHOOK_SECRET') ?: '') as $entry) {
+        [$owner, $secret] = str_contains($entry, ' ') ? explode(' ', $entry, 2) : [$claimed, $entry];
+        // Anyone can sign with an empty secret.
+        if ($secret !== '' && ($claimed === '' || $claimed === $owner) && $verify($secret, $body)) {
+            return $owner;
+        }
+    }
+    return null;
+}
+
 // Returns the id and the JSON of each event in a request, in order, or null if it is not a valid batch.
 function events_of(string $body): ?array
 {
@@ -47,24 +64,19 @@ function events_of(string $body): ?array
     return is_array($members) ? array_map(fn ($member) => [$member->id, json_encode($member->payload)], $members) : null;
 }
 
-// Returns whether an event id is new, and remembers it. Here, each id is a file that can be created only once. In
-// production, use a unique column, and write it in the transaction that stores the event.
-function is_new(string $id): bool
+// Returns whether an event is new, and remembers it. Here, each event is a file that can be created only once. In
+// production, use a unique key of workspace and id, and write it in the transaction that stores the event.
+function is_new(string $workspace, string $id): bool
 {
     $inbox = getenv('WEBHOOK_INBOX') ?: sys_get_temp_dir() . '/webhooks';
     @mkdir($inbox);
-    return (bool) @fopen($inbox . '/' . hash('sha256', $id), 'x');
+    return (bool) @fopen($inbox . '/' . hash('sha256', "$workspace\n$id"), 'x');
 }
 
 // Verify the raw bytes: they change if you parse the JSON and serialize it again.
 $body = file_get_contents('php://input');
-// During a rotation, either secret can match. Ignore empty entries: anyone can sign with an empty secret.
-$verify = getenv('WEBHOOK_SCHEME') === 'body' ? 'verify_body' : 'verify_standard';
-$verified = false;
-foreach (array_filter(explode(',', getenv('WEBHOOK_SECRET') ?: '')) as $secret) {
-    $verified = $verify($secret, $body) || $verified;
-}
-if (!$verified) {
+$workspace = verified_workspace($body);
+if ($workspace === null) {
     http_response_code(401);
     return;
 }
@@ -79,11 +91,11 @@ if ($events === null) {
     return;
 }
 foreach ($events as [$id, $payload]) {
-    if (!is_new($id)) {
+    if (!is_new($workspace, $id)) {
         continue;
     }
     // Add the event to a queue here and process it in a worker: the response must not wait for that.
-    error_log("handled $id " . strlen($payload));
+    error_log("handled $id " . strlen($payload) . " $workspace");
 }
 // Respond with 200 to a duplicate, too.
 http_response_code(200);

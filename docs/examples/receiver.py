@@ -4,6 +4,7 @@
 
 Set WEBHOOK_SCHEME=body to check X-Webhook-Signature instead of webhook-signature.
 While you rotate the secret, list both secrets: WEBHOOK_SECRET=whsec_new...,whsec_previous...
+For several workspaces, name the owner of each secret: WEBHOOK_SECRET="acme whsec_...,globex whsec_..."
 """
 
 import base64
@@ -15,8 +16,7 @@ import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-# Ignore empty entries: anyone can sign with an empty secret.
-SECRETS = [secret for secret in os.environ["WEBHOOK_SECRET"].split(",") if secret]
+SECRETS = os.environ["WEBHOOK_SECRET"].split(",")
 SCHEME = os.environ.get("WEBHOOK_SCHEME", "standard")
 TOLERANCE_SECONDS = 5 * 60
 BODY_BYTES_MAX = 16 << 20
@@ -41,6 +41,18 @@ def verify_body(secret, headers, body):
     return hmac.compare_digest(expected, headers.get("X-Webhook-Signature", "").encode())
 
 
+def verified_workspace(headers, body):
+    """The workspace of a request, or None if no secret has signed it. X-Webhook-Workspace is not signed, so a secret
+    with an owner is valid only for that workspace."""
+    claimed = headers.get("X-Webhook-Workspace", "")
+    for entry in SECRETS:
+        owner, secret = entry.split(" ", 1) if " " in entry else (claimed, entry)
+        # Anyone can sign with an empty secret.
+        if secret and claimed in ("", owner) and verify(secret, headers, body):
+            return owner
+    return None
+
+
 def events_of(headers, body):
     """The id and the JSON of each event in a request, in order."""
     if "X-Webhook-Batch" not in headers:
@@ -52,8 +64,8 @@ def events_of(headers, body):
 
 verify = verify_body if SCHEME == "body" else verify_standard
 
-# The ids of all events received so far. In production, use a unique column, and write it in the transaction that
-# stores the event.
+# The workspace and id of all events received so far. In production, use a unique key, and write it in the
+# transaction that stores the event.
 seen = set()
 work = queue.Queue()
 
@@ -67,8 +79,8 @@ class Receiver(BaseHTTPRequestHandler):
             return self.respond(413)
         # Verify the raw bytes: they change if you parse the JSON and serialize it again.
         body = self.rfile.read(length)
-        # During a rotation, either secret can match.
-        if not any(verify(secret, self.headers, body) for secret in SECRETS):
+        workspace = verified_workspace(self.headers, body)
+        if workspace is None:
             return self.respond(401)
         # A new URL has to confirm that it wants events.
         if self.headers.get("X-Webhook-Event") == "endpoint.verification":
@@ -78,9 +90,9 @@ class Receiver(BaseHTTPRequestHandler):
         except (KeyError, TypeError, ValueError):
             return self.respond(400)
         for event, payload in events:
-            if event not in seen:
-                seen.add(event)
-                work.put((event, payload))
+            if (workspace, event) not in seen:
+                seen.add((workspace, event))
+                work.put((workspace, event, payload))
         # Respond immediately, also to a duplicate.
         self.respond(200)
 
@@ -97,8 +109,8 @@ class Receiver(BaseHTTPRequestHandler):
 def handle():
     """Processes the events, independently of the responses."""
     while True:
-        event, body = work.get()
-        print("handled", event, len(body), flush=True)
+        workspace, event, body = work.get()
+        print("handled", event, len(body), workspace, flush=True)
 
 
 threading.Thread(target=handle, daemon=True).start()

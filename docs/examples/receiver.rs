@@ -6,6 +6,7 @@
 //!
 //! Set `WEBHOOK_SCHEME=body` to check `X-Webhook-Signature` instead of `webhook-signature`.
 //! While you rotate the secret, list both secrets: `WEBHOOK_SECRET=whsec_new...,whsec_previous...`
+//! For several workspaces, name the owner of each secret: `WEBHOOK_SECRET="acme whsec_...,globex whsec_..."`
 
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
@@ -78,30 +79,45 @@ fn events_of(webhook_id: &str, headers: &HeaderMap, body: Bytes) -> serde_json::
 struct Receiver {
     secrets: Vec<String>,
     only_body: bool,
-    /// The ids of all events received so far. In production, use a unique column, and write it in the transaction that
-    /// stores the event.
-    seen: Mutex<HashSet<String>>,
-    work: mpsc::Sender<(String, Bytes)>,
+    /// The workspace and id of all events received so far. In production, use a unique key, and write it in the
+    /// transaction that stores the event.
+    seen: Mutex<HashSet<(String, String)>>,
+    work: mpsc::Sender<(String, String, Bytes)>,
+}
+
+/// The workspace of a request, or `None` if no secret has signed it. `X-Webhook-Workspace` is not signed, so a secret
+/// with an owner is valid only for that workspace.
+fn verified_workspace(receiver: &Receiver, headers: &HeaderMap, body: &[u8]) -> Option<String> {
+    let now = UNIX_EPOCH.elapsed().expect("the clock is after 1970").as_secs();
+    let claimed = headers.get("x-webhook-workspace").and_then(|name| name.to_str().ok()).unwrap_or_default();
+    receiver.secrets.iter().find_map(|entry| {
+        let (owner, secret) = entry.split_once(' ').unwrap_or((claimed, entry));
+        // Anyone can sign with an empty secret.
+        if secret.is_empty() || (!claimed.is_empty() && claimed != owner) {
+            return None;
+        }
+        match receiver.only_body {
+            true => verify_body(secret, headers, body)?,
+            false => verify_standard(secret, headers, body, now)?,
+        }
+        Some(owner.to_owned())
+    })
 }
 
 async fn receive(State(receiver): State<Arc<Receiver>>, headers: HeaderMap, body: Bytes) -> Result<String, StatusCode> {
     // `body` is the raw bytes: they change if you parse the JSON and serialize it again.
-    let now = UNIX_EPOCH.elapsed().expect("the clock is after 1970").as_secs();
-    // During a rotation, either secret can match.
-    let verified = receiver.secrets.iter().find_map(|secret| match receiver.only_body {
-        true => verify_body(secret, &headers, &body),
-        false => verify_standard(secret, &headers, &body, now),
-    });
+    let workspace = verified_workspace(&receiver, &headers, &body);
     let id = headers.get("webhook-id").and_then(|id| id.to_str().ok());
-    let (Some(()), Some(id)) = (verified, id) else { return Err(StatusCode::UNAUTHORIZED) };
+    let (Some(workspace), Some(id)) = (workspace, id) else { return Err(StatusCode::UNAUTHORIZED) };
     // A new URL has to confirm that it wants events.
     if headers.get("x-webhook-event").is_some_and(|event_type| event_type == "endpoint.verification") {
         let event: serde_json::Value = serde_json::from_slice(&body).map_err(|_| StatusCode::BAD_REQUEST)?;
         return Ok(event["challenge"].as_str().unwrap_or_default().to_owned());
     }
     for (id, payload) in events_of(id, &headers, body).map_err(|_| StatusCode::BAD_REQUEST)? {
-        let new = receiver.seen.lock().expect("no thread panics while it holds the lock").insert(id.clone());
-        if new && receiver.work.send((id, payload)).await.is_err() {
+        let key = (workspace.clone(), id.clone());
+        let new = receiver.seen.lock().expect("no thread panics while it holds the lock").insert(key);
+        if new && receiver.work.send((workspace.clone(), id, payload)).await.is_err() {
             return Err(StatusCode::SERVICE_UNAVAILABLE);
         }
     }
@@ -111,20 +127,15 @@ async fn receive(State(receiver): State<Arc<Receiver>>, headers: HeaderMap, body
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let (work, mut events) = mpsc::channel::<(String, Bytes)>(1000);
+    let (work, mut events) = mpsc::channel::<(String, String, Bytes)>(1000);
     // Processes the events, independently of the responses.
     tokio::spawn(async move {
-        while let Some((id, body)) = events.recv().await {
-            println!("handled {id} {}", body.len());
+        while let Some((workspace, id, body)) = events.recv().await {
+            println!("handled {id} {} {workspace}", body.len());
         }
     });
     let receiver = Receiver {
-        // Ignore empty entries: anyone can sign with an empty secret.
-        secrets: std::env::var("WEBHOOK_SECRET")?
-            .split(',')
-            .filter(|secret| !secret.is_empty())
-            .map(str::to_owned)
-            .collect(),
+        secrets: std::env::var("WEBHOOK_SECRET")?.split(',').map(str::to_owned).collect(),
         only_body: std::env::var("WEBHOOK_SCHEME").is_ok_and(|scheme| scheme == "body"),
         seen: Mutex::default(),
         work,

@@ -132,11 +132,9 @@ async fn files_are_encrypted_and_keys_says_which_old_key_they_need() {
     assert!(after.len() == before.len() && before.iter().all(|line| after.contains(line)), "{output}");
 }
 
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn the_queries_of_the_guide_work_on_an_export() {
-    let (it, ..) = with_history(&[]).await;
-    let export: String = it.export(&[]).await.iter().map(|line| format!("{line}\n")).collect();
+/// The rows of each query in `history.sql`, for an export with these arguments.
+async fn query_results(it: &Archived, arguments: &[&str]) -> [Vec<Value>; 4] {
+    let export: String = it.export(arguments).await.iter().map(|line| format!("{line}\n")).collect();
     std::fs::write(it.folder.path().join("history.ndjson"), export).unwrap();
     let examples = manual("examples/history.sql");
     let queries = examples.split("\n\n");
@@ -144,12 +142,70 @@ async fn the_queries_of_the_guide_work_on_an_export() {
                    print(json.dumps([duckdb.execute(query).fetchall() for query in sys.argv[1:]][1:], default=str))";
     let output =
         Command::new(python().await).args(["-c", program]).args(queries).current_dir(&it.folder).output().unwrap();
-    let [failures, undelivered, of_contact]: [Vec<Value>; 3] =
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_queries_of_the_guide_work_on_an_export() {
+    let (it, ..) = with_history(&[]).await;
+    let [failures, _, undelivered, of_contact] = query_results(&it, &[]).await;
     let total = |column: usize| failures.iter().map(|row| row[column].as_u64().unwrap()).sum::<u64>();
     assert_eq!((&failures[0][0], total(2), total(3)), (&json!("w"), 2, 13), "{failures:?}");
     assert_eq!(Vec::from_iter(undelivered.iter().map(|row| &row[2])), ["e4"]);
     assert_eq!(Vec::from_iter(of_contact.iter().map(|row| &row[1])), ["e2", "e5"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_export_without_payloads_lacks_only_payloads_and_responses() {
+    let (it, ..) = with_history(&[]).await;
+    let mut expected = it.export(&[]).await;
+    let kinds_with_words = |lines: &[Value]| {
+        let with_words: Vec<_> = lines.iter().filter(|it| it.to_string().contains("words of")).cloned().collect();
+        ["event", "attempt"].map(|kind| count(&with_words, kind))
+    };
+    assert_eq!(kinds_with_words(&expected), [7, 12], "the receiver quotes each payload that it accepts");
+    for line in &mut expected {
+        let fields = line.as_object_mut().unwrap();
+        fields.retain(|name, _| !["payload", "response_excerpt", "response_headers"].contains(&name.as_str()));
+    }
+    let mut exported = it.export(&["--no-payloads"]).await;
+    assert_eq!(kinds_with_words(&exported), [0, 0]);
+    exported.sort_by_key(Value::to_string);
+    expected.sort_by_key(Value::to_string);
+    assert_eq!(exported, expected);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_usage_query_counts_deliveries_and_resends_but_no_failures_or_tests() {
+    let (it, endpoint, receiver) = with_history(&[]).await;
+    let service = &it.service;
+    service.call_endpoint(&endpoint, "POST", "/test", json!({"event_type": "message.sent"})).await;
+    service.call_endpoint(&endpoint, "POST", "/events/e0/resend", Value::Null).await;
+    receiver.wait_for(16, TIMEOUT).await;
+    it.until_archived(&endpoint).await;
+    let of_batches = Receiver::ok().await;
+    let batched = service.connect_with("batched", json!({"url": of_batches.url(), "events": ["*"], "batch": {}})).await;
+    service.call_endpoint(&batched, "POST", "/disable", Value::Null).await;
+    it.publish("batched", 0..5).await;
+    service.until_endpoint(&batched, "all events wait", |shown| shown["backlog"]["events"] == 5).await;
+    service.call_endpoint(&batched, "POST", "/enable", Value::Null).await;
+    it.until_archived(&batched).await;
+    assert!(of_batches.count() < 5, "a request has several events");
+    let exported = it.export(&["--no-payloads"]).await;
+    assert!(exported.iter().any(|line| line["test"] == true && line["outcome"] == "delivered"), "{exported:?}");
+
+    let [_, usage, ..] = query_results(&it, &["--no-payloads"]).await;
+    // The test can run across midnight.
+    let totals = |workspace: &str| {
+        let rows = || usage.iter().filter(|row| row[0] == workspace);
+        [2, 3].map(|column| rows().map(|row| row[column].as_u64().unwrap()).sum::<u64>())
+    };
+    assert_eq!(["w", "other", "batched"].map(totals), [[12, 1], [1, 0], [5, 0]], "{usage:?}");
+    let days: Vec<_> = exported.iter().filter_map(|line| Some(&line["at"].as_str()?[..10])).collect();
+    assert!(usage.iter().all(|row| days.contains(&row[1].as_str().unwrap())), "{usage:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

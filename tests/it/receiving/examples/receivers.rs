@@ -153,6 +153,15 @@ impl RunningReceiver {
         let log = self.server.log();
         assert_eq!(log.matches("handled ").count(), 1, "{log}");
     }
+
+    /// The id, the length and the workspace of each handled event, once the one with this id is handled.
+    async fn handled_before(&self, last_id: &str) -> Vec<String> {
+        let last = format!("handled {last_id} ");
+        until(&last, TIMEOUT, async || self.server.log().contains(&last)).await;
+        let log = self.server.log();
+        let lines = log.lines().take_while(|line| !line.contains(&last));
+        lines.filter_map(|line| Some(line.split_once("handled ")?.1.trim_end().to_owned())).collect()
+    }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -208,10 +217,11 @@ async fn every_example_receiver_accepts_two_secrets_during_a_rotation() {
     let (original, previous) = signed_request().await;
     let new = Secret::from_random([7; 24]).expose().to_owned();
     let body = |secret: &str| Secret::parse(secret).unwrap().sign_body(&original.body).as_str().to_owned();
-    // A trailing comma must not add an empty secret, which anyone could sign with.
+    // A trailing comma, or an owner alone, must not add an empty secret, which anyone could sign with.
     let empty = hmac(b"", &original.body);
+    let with_owner = format!("acme {new},acme {previous},acme ");
     for example in examples {
-        for secrets in [format!("{new},{previous}"), format!("{previous},{new},")] {
+        for secrets in [format!("{new},{previous}"), format!("{previous},{new},"), with_owner.clone()] {
             let receiver = RunningReceiver::start(&example, &secrets, "standard").await;
             receiver.expect_status(200, "signed with the previous secret", &original.signed_at(&previous, 0)).await;
             receiver.expect_status(200, "signed with the new secret", &original.signed_at(&new, 0)).await;
@@ -283,11 +293,70 @@ async fn every_example_receiver_handles_the_members_of_batches_once_and_in_order
         for (status, what, request) in &cases {
             receiver.expect_status(*status, what, request).await;
         }
-        until("the last event is handled", TIMEOUT, async || receiver.server.log().contains("handled test-")).await;
-        let log = receiver.server.log();
-        let handled = log.lines().filter_map(|line| Some(line.split_once("handled ")?.1));
-        let handled: Vec<_> = handled.filter(|line| !line.starts_with("test-")).collect();
-        assert_eq!(handled, ids.map(|id| format!("{id} {}", payload(id).len())), "{:?}", example.program);
+        let test_body: Value = serde_json::from_slice(&test.body).unwrap();
+        let handled = receiver.handled_before(test_body["events"][0]["id"].as_str().unwrap()).await;
+        assert_eq!(handled, ids.map(|id| format!("{id} {} acme", payload(id).len())), "{:?}", example.program);
+    }
+}
+
+/// The requests of a real service for the events 101, 102 and 103 of a workspace, and their secret.
+async fn three_requests(service: &Service, workspace: &str) -> (Vec<SignedRequest>, String) {
+    let receiver = Receiver::ok().await;
+    let endpoint = service.connect(workspace, &receiver.url()).await;
+    for id in ["101", "102", "103"] {
+        service.publisher.event("message.sent", workspace, id, b"{}").await;
+    }
+    let requests = receiver.wait_for(3, TIMEOUT).await;
+    (requests.iter().map(|request| SignedRequest::of(request)).collect(), endpoint.secret)
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn every_example_receiver_recognises_a_repeat_by_workspace_and_id() {
+    const WORKSPACE: &str = "x-webhook-workspace";
+    let directory = tempfile::tempdir().unwrap();
+    let examples = examples(directory.path()).await;
+    let service = Service::start(&[]).await;
+    let other = "ana+shop:1@globex.example";
+    let (of_acme, secret) = three_requests(&service, "acme").await;
+    let (of_other, other_secret) = three_requests(&service, other).await;
+    let sent = [of_acme.clone(), of_other].concat();
+    let with_one_secret: Vec<_> = sent.iter().map(|request| request.signed_at(&secret, 0)).collect();
+    let without_header: Vec<_> = sent.iter().map(|request| request.with_header(WORKSPACE, "")).collect();
+    let last = SignedRequest { id: "last".to_owned(), ..of_acme[0].with_header("webhook-id", "last") };
+    let last = last.signed_at(&secret, 0);
+
+    let with_owners = format!("acme {secret},{other} {other_secret}");
+    let both = ["acme", other];
+    let cases = [
+        ("a secret each", with_owners.clone(), &sent[..], &both[..]),
+        ("a secret each, and no header", with_owners.clone(), &without_header, &both),
+        ("secrets without owners", format!("{secret},{other_secret}"), &sent, &both),
+        ("a shared secret", secret.clone(), &with_one_secret, &both),
+        ("a shared secret with owners", format!("acme {secret},{other} {secret}"), &with_one_secret, &both),
+        ("one secret, and no header", secret.clone(), &without_header[..3], &[""]),
+    ];
+    let length = sent[0].body.len();
+    for example in examples {
+        for (what, secrets, requests, workspaces) in &cases {
+            let receiver = RunningReceiver::start(&example, secrets, "standard").await;
+            for request in requests.iter().chain(*requests).chain([&last]) {
+                receiver.expect_status(200, what, request).await;
+            }
+            let line = |workspace: &str, id: u32| format!("{id} {length} {workspace}").trim_end().to_owned();
+            let expected: Vec<_> = workspaces.iter().flat_map(|it| [101, 102, 103].map(|id| line(it, id))).collect();
+            assert_eq!(receiver.handled_before("last").await, expected, "{:?}: {what}", example.program);
+        }
+
+        // The header is not signed, so changing it must not make an event new, or another workspace's.
+        let receiver = RunningReceiver::start(&example, &with_owners, "standard").await;
+        let first = &sent[0];
+        receiver.expect_status(200, "unchanged", first).await;
+        receiver.expect_status(401, "another workspace", &first.with_header(WORKSPACE, other)).await;
+        receiver.expect_status(401, "an unknown workspace", &first.with_header(WORKSPACE, "initech")).await;
+        receiver.expect_status(200, "repeated without the header", &first.with_header(WORKSPACE, "")).await;
+        receiver.expect_status(200, "the last event", &last).await;
+        assert_eq!(receiver.handled_before("last").await, [format!("101 {length} acme")], "{:?}", example.program);
     }
 }
 
