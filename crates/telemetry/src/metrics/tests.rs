@@ -47,14 +47,11 @@ fn series_with_known_labels_start_at_0() {
         "recadero_events_dropped_total{reason=\"endpoint_deleted\"}",
         "recadero_events_dropped_total{reason=\"handed_over\"}",
         "recadero_endpoints_disabled_total{reason=\"quota\"}",
-        "recadero_endpoints{status=\"paused\"}",
         "recadero_notices_total{channel=\"mail\",outcome=\"given_up\"}",
         "recadero_deliveries_inflight{pool=\"slow\"}",
         "recadero_deliveries_inflight_max{pool=\"healthy\"}",
-        "recadero_backlog_events{status=\"enabled\"}",
         "recadero_delivery_latency_seconds_count{queued=\"false\"}",
         "recadero_server_connected{server=\"redis\"}",
-        "recadero_store_memory_bytes{kind=\"max\"}",
         "recadero_store_operation_duration_seconds_count{operation=\"append\"}",
         "recadero_broker_connected",
         "recadero_store_connected",
@@ -63,6 +60,16 @@ fn series_with_known_labels_start_at_0() {
     }
     let build = format!("recadero_build_info{{version=\"{}\"}}", env!("CARGO_PKG_VERSION"));
     assert_eq!(value(&metrics, &build), "1");
+}
+
+#[test]
+fn a_gauge_is_absent_until_it_is_measured() {
+    let metrics = metrics();
+    for gauge in ["recadero_endpoints{", "recadero_backlog_", "recadero_store_memory_", "recadero_archive_lag_seconds"] {
+        assert!(!text(&metrics).contains(gauge), "{gauge}");
+    }
+    metrics.record(&TelemetryEvent::Memory { used: 7, max: 0 });
+    assert_eq!(value(&metrics, "recadero_store_memory_bytes{kind=\"used\"}"), "7");
 }
 
 #[test]
