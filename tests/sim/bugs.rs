@@ -422,7 +422,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::BusyChannelCounts,
         file: "crates/memory/src/store/lease/classes.rs",
-        correct: "commit.is_channel_busy()",
+        correct: "if «commit.is_channel_busy()»",
         wrong: "false",
     },
     Patch {
@@ -913,6 +913,30 @@ const PATCHES: &[Patch] = &[
         file: "crates/archive/src/view.rs",
         correct: "Privacy::default().with(waiting)",
         wrong: "Privacy::default()",
+    },
+    Patch {
+        bug: Bug::PauseIgnored,
+        file: "crates/delivery/src/worker.rs",
+        correct: "|| «interventions.is_paused()»",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RecallMissesCopies,
+        file: "crates/core/src/store/interventions.rs",
+        correct: "event.first_at_ms.unwrap_or(event.at_ms)",
+        wrong: "event.at_ms",
+    },
+    Patch {
+        bug: Bug::RecalledBatchMember,
+        file: "crates/delivery/src/batches.rs",
+        correct: "interventions.is_recalled(&lease.lane.workspace, &it.event)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RecallsAllWorkspaces,
+        file: "crates/core/src/store/interventions.rs",
+        correct: "self.workspace.as_ref().is_none_or(|own| own == workspace)",
+        wrong: "true",
     },
     Patch {
         bug: Bug::FollowerSkipsFiles,

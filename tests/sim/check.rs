@@ -22,6 +22,7 @@ mod delays;
 mod egress;
 mod handover;
 mod health;
+pub mod incidents;
 mod isolation;
 mod limits;
 mod memory;
@@ -160,6 +161,9 @@ pub enum Invariant {
     /// A spilled event arrives once and in its contact's order, or is erased, or is counted as discarded or lost. It is lost only
     /// if the archive has a gap, and never returns once it is erased.
     Spill,
+    /// No request begins during a pause of deliveries. None has a recalled event, also as a copy or in a batch. Every other event
+    /// arrives in its contact's order, unless its owner has discarded it.
+    Incidents,
 }
 
 impl Invariant {

@@ -12,6 +12,7 @@
 //! - [`receivers`]: customers' endpoints that are healthy, slow, failing, overloaded, hanging, unreachable or gone
 //! - [`process`]: crashes, pauses, graceful stops, delays and wrong clocks
 //! - [`workload`]: published events, including invalid and duplicate ones, and changes through the API
+//! - [`interventions`]: an operator's pauses and recalls
 //!
 //! A scenario's [`Profile`] adds features such as batches or an archive.
 //!
@@ -46,6 +47,7 @@ mod batches;
 mod broker;
 mod bugs;
 mod check;
+mod interventions;
 mod mutations;
 mod network;
 mod op_log;
@@ -73,6 +75,10 @@ fn run(scenario: &Scenario) -> (Vec<Entry>, Vec<Violation>) {
     let trace = simulation::run(scenario);
     if scenario.profile == Profile::Spill {
         let violations = check::spill::check(&trace);
+        return (trace, violations);
+    }
+    if scenario.profile == Profile::Incidents {
+        let violations = check::incidents::check(&trace);
         return (trace, violations);
     }
     let quota = QuotaSettings {
@@ -174,6 +180,13 @@ mod seeds_with_spilled_backlogs_violate_no_invariant {
 
     shards!((0..128).map(|n| Profile::Spill.seeds().start + n / 8 + n % 8 * 16); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5,
         shard_7 6, shard_8 7);
+}
+
+mod seeds_with_incidents_violate_no_invariant {
+    use super::{Profile, check_seeds};
+
+    // Each shard has consecutive seeds, because their last bits choose how routers append.
+    shards!((0..256).map(|n| Profile::Incidents.seeds().start + n / 8 + n % 8 * 32); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_timeouts_violate_no_invariant {

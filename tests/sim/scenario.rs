@@ -5,6 +5,7 @@
 mod batches;
 mod chat;
 mod egress;
+mod incidents;
 mod moves;
 mod neighbours;
 mod profile;
@@ -235,6 +236,16 @@ pub enum Action {
         entitled: bool,
     },
 
+    // Orders of an operator.
+    PauseDeliveries,
+    ResumeDeliveries,
+    /// Recalls the events of a type that were stored in the last milliseconds, in one workspace or in all.
+    Recall {
+        workspace: Option<usize>,
+        event_type: &'static str,
+        last_ms: u64,
+    },
+
     // Faults.
     /// Crashes a process after this many of its steps, or now if 0.
     Crash {
@@ -315,6 +326,9 @@ impl Scenario {
         }
         if profile == Profile::Spill {
             return spill::generate(seed);
+        }
+        if profile == Profile::Incidents {
+            return incidents::generate(seed);
         }
         if matches!(profile, Profile::Neighbours | Profile::Borrowing) {
             return neighbours::generate(profile, seed);

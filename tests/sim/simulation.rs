@@ -274,6 +274,9 @@ impl Simulation {
             Action::EraseContact { endpoint, contact } => self.erase_contact(*endpoint, *contact).await,
             Action::DeleteWorkspace { workspace } => self.delete_workspace(*workspace).await,
             Action::ChangePlan { workspace, entitled } => self.set_plan(*workspace, *entitled).await,
+            Action::PauseDeliveries => self.set_paused(true).await,
+            Action::ResumeDeliveries => self.set_paused(false).await,
+            Action::Recall { workspace, event_type, last_ms } => self.recall(*workspace, event_type, *last_ms).await,
             Action::Crash { slot, steps, down_ms } => {
                 self.process(*slot).crash_after(*steps, Duration::from_millis(*down_ms));
             }
@@ -351,6 +354,7 @@ impl Simulation {
         for slot in 0..self.slots.len() {
             self.process(slot).end_faults();
         }
+        self.set_paused(false).await;
         self.restore_endpoints(scenario).await;
         let start = self.trace.elapsed();
         let had_429 = self.trace.last_ms(|event| matches!(event, TraceEvent::FoundPace { .. })).is_some();

@@ -34,6 +34,7 @@ use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::erasure::{ErasurePosition, ErasureStep};
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::history::{EventState, History, LogReach, PastDrop, PastEvent};
+use recadero_core::store::interventions::{InterventionStore, Interventions};
 use recadero_core::store::journal::{Erased, JournalStore, Marked};
 use recadero_core::store::lease::{
     CachedConfig, Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Postponement,
@@ -784,6 +785,21 @@ impl MaintenanceStore for Connection {
 
     async fn maintain_due(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
         self.maintain(partition, from).await
+    }
+}
+
+#[async_trait]
+impl InterventionStore for Connection {
+    fn interventions(&self) -> Arc<Interventions> {
+        self.memory().interventions()
+    }
+
+    async fn read_interventions(&self) -> Result<(Arc<Interventions>, u64)> {
+        self.process.call(self.memory().read_interventions()).await
+    }
+
+    async fn put_interventions(&self, interventions: &Interventions) -> Result<bool> {
+        self.process.call(self.memory().put_interventions(interventions)).await
     }
 }
 

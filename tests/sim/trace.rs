@@ -308,6 +308,16 @@ pub enum TraceEvent {
         endpoint: String,
     },
 
+    // Orders of an operator.
+    DeliveriesPaused,
+    DeliveriesResumed,
+    /// The events of this type that were stored from `since_ms` until now were recalled, in one workspace or in all.
+    EventsRecalled {
+        workspace: Option<String>,
+        event_type: String,
+        since_ms: u64,
+    },
+
     // Attempts.
     /// The store leased a lane's head to a process, for one attempt.
     LaneClaimed {

@@ -289,6 +289,14 @@ pub enum Bug {
     DeletedChannelRetried,
     /// A chat service's rate does not apply.
     ChannelRateIgnored,
+    /// A worker that has a lane continues with it during a pause of deliveries.
+    PauseIgnored,
+    /// A recall selects a resent copy by the time of the resend.
+    RecallMissesCopies,
+    /// A recalled event is sent as a member of a batch.
+    RecalledBatchMember,
+    /// A recall for one workspace applies to all.
+    RecallsAllWorkspaces,
 }
 
 #[cfg(feature = "testing")]

@@ -11,6 +11,7 @@ mod erasure;
 mod failures;
 mod hand_over;
 mod imports;
+mod interventions;
 mod journal;
 mod lanes;
 mod limits;

@@ -28,6 +28,7 @@ mod bug_seeds;
 mod compare;
 mod fast_paths;
 mod generate;
+mod incidents;
 mod journal;
 mod lua_bugs;
 mod profile;
@@ -70,8 +71,8 @@ fn policy(profile: Profile, seed: u64) -> Policy {
         (Profile::Moves, _) => (30, 4_000),
         _ => (12, 1_800),
     };
-    let mut archive = ArchivePolicy { holds_backlogs: profile == Profile::Spill, ..ArchivePolicy::default() };
-    if profile == Profile::Spill {
+    let mut archive = ArchivePolicy { holds_backlogs: profile.spills(seed), ..ArchivePolicy::default() };
+    if archive.holds_backlogs {
         archive.retention = 90 * MINUTE;
         archive.extends_backlog_age = seed % 3 != 2;
     }
@@ -234,6 +235,20 @@ const SPILL_RESULTS: &[&str] = &[
     "cause: Some(Aging)",
 ];
 
+/// The same for a run with incidents.
+const INCIDENT_RESULTS: &[&str] = &[
+    "put 1 ahead Ok(true)",
+    "put 0 ahead Ok(true)",
+    "put 0 ahead Ok(false)",
+    "put 2 ahead Ok(false)",
+    "paused_since_ms: Some",
+    "waited_ms: 100,",
+    "state: Skipped(Recalled)",
+    "action: EndpointRecovered",
+    "Some(429)",
+    "BacklogAge",
+];
+
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).unwrap_or_default();
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
@@ -352,6 +367,14 @@ async fn the_stores_agree_on_spilled_backlogs() {
         missing = compare_stores(Run::new(Profile::Spill, seed, OPS / 2), &missing).await;
     }
     assert_eq!(missing, [] as [&str; 0], "these results never occurred");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_incidents() {
+    for seed in Profile::Incidents.seeds().take(2) {
+        assert_stores_agree(Run::new(Profile::Incidents, seed, OPS / 2), INCIDENT_RESULTS).await;
+    }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -156,6 +156,7 @@ async fn every_store_operation_is_reported() {
     store.begin_spill(&workspace, &endpoint).await.expect("begin_spill");
 
     // Deliverers.
+    store.read_interventions().await.expect("read_interventions");
     store.heartbeat(Some("one")).await.expect("heartbeat");
     store.notify_ready("one", &[lane("ep_a")]).await.expect("notify_ready");
     store.leave("one").await.expect("leave");

@@ -55,6 +55,7 @@ fn event(number: usize, routing_version: u64, lanes: &[LaneId]) -> Append {
         traceparent: None,
         body: body(number),
         routing_version,
+        published_ms: None,
         lanes: vec![lane],
         part: Part::WHOLE,
         is_excluded_by_plan: false,

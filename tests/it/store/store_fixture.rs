@@ -84,6 +84,7 @@ pub fn unmatched_event(workspace: &WorkspaceId, id: &str) -> Append {
         traceparent: None,
         body: Bytes::from_static(b"{}"),
         routing_version: 1,
+        published_ms: None,
         lanes: Vec::new(),
         part: Part::WHOLE,
         is_excluded_by_plan: false,

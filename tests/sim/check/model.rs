@@ -392,6 +392,9 @@ impl Model {
             | TraceEvent::EventRefilled { .. }
             | TraceEvent::SpillCounted { .. }
             | TraceEvent::ContactErased { .. }
+            | TraceEvent::DeliveriesPaused
+            | TraceEvent::DeliveriesResumed
+            | TraceEvent::EventsRecalled { .. }
             | TraceEvent::ReplayStarted { .. }
             | TraceEvent::RequestAccepted { .. }
             | TraceEvent::RequestFailed { .. } => {}

@@ -29,10 +29,13 @@ pub enum Profile {
     Moves,
     /// Backlogs continue in an archive. Only this is checked for [`Spill`](crate::check::Invariant::Spill), and for nothing else.
     Spill,
+    /// An operator pauses deliveries and recalls events. Only this is checked for
+    /// [`Incidents`](crate::check::Invariant::Incidents), and for nothing else.
+    Incidents,
 }
 
 impl Profile {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Plain,
         Self::Batches,
         Self::Timeouts,
@@ -43,6 +46,7 @@ impl Profile {
         Self::Borrowing,
         Self::Moves,
         Self::Spill,
+        Self::Incidents,
     ];
 
     /// Seeds that have this profile if they are recorded without one.
@@ -57,6 +61,7 @@ impl Profile {
             Self::Borrowing => 800_000_000..800_016_000,
             Self::Moves => 850_000_000..850_016_000,
             Self::Spill => 900_000_000..900_016_000,
+            Self::Incidents => 950_000_000..950_016_000,
             Self::Neighbours => 1_000_000_000..2_000_000_000,
         }
     }

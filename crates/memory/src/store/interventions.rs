@@ -24,6 +24,7 @@ impl InterventionStore for MemoryStore {
         if interventions.version == state.interventions.version + 1 {
             state.interventions = Arc::new(interventions.clone());
         }
-        Ok(*state.interventions == *interventions)
+        // Version 0 stands for a store without a record, so nothing can repeat it.
+        Ok(interventions.version > 0 && *state.interventions == *interventions)
     }
 }

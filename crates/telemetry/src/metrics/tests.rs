@@ -65,7 +65,8 @@ fn series_with_known_labels_start_at_0() {
 #[test]
 fn a_gauge_is_absent_until_it_is_measured() {
     let metrics = metrics();
-    for gauge in ["recadero_endpoints{", "recadero_backlog_", "recadero_store_memory_", "recadero_archive_lag_seconds"] {
+    for gauge in ["recadero_endpoints{", "recadero_backlog_", "recadero_store_memory_", "recadero_archive_lag_seconds"]
+    {
         assert!(!text(&metrics).contains(gauge), "{gauge}");
     }
     metrics.record(&TelemetryEvent::Memory { used: 7, max: 0 });

@@ -33,6 +33,7 @@ use recadero_core::store::search::Search;
 use recadero_core::store::seek::Seek;
 
 use super::generate::Generator;
+use super::incidents::{self, IncidentOp};
 use super::journal::{JournalOp, Parts};
 use super::spill::{self, SpillOp};
 use crate::rig::redis::Redis;
@@ -102,6 +103,7 @@ pub enum Op {
     EraseContact(WorkspaceId, EndpointId, ContactHash),
     Journal(JournalOp),
     Spill(WorkspaceId, EndpointId, SpillOp),
+    Incident(IncidentOp),
 }
 
 /// Parts of results that later operations use.
@@ -150,6 +152,7 @@ impl Subject {
         let store = self.store();
         let result = match op {
             Op::Spill(workspace, endpoint, op) => spill::apply(store, workspace, endpoint, op).await,
+            Op::Incident(op) => incidents::apply(store, op).await,
             Op::Journal(op) => self.parts.apply(store, op).await,
             Op::Pass(span) => {
                 self.fixture.clock.advance(*span);

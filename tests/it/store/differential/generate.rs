@@ -36,6 +36,7 @@ use recadero_core::store::seek::Seek;
 
 use super::apply::{Observed, Op};
 use super::batches::{self, Batches};
+use super::incidents;
 use super::profile::Profile;
 use crate::fixtures::client_certificate;
 use crate::fixtures::notice_address;
@@ -80,6 +81,8 @@ pub struct Generator {
     /// A lane of a chat channel that mostly answers 429, and how many attempts remain.
     busy_lane: Option<(LaneId, u32)>,
     last_number: u64,
+    /// The time of the last operation.
+    now_ms: u64,
     /// Whether owners often retry failed events at once. Only some seeds do, because it shortens the waits of lanes.
     retries_early: bool,
     /// Whether endpoints are taken over from another sender. Only some seeds do, because it empties their lanes.
@@ -112,6 +115,7 @@ impl Generator {
             changing_lanes: None,
             busy_lane: None,
             last_number: 0,
+            now_ms: 0,
             retries_early: seed % 5 == 4,
             hands_over: seed % 10 == 2,
             batches: profile.has_batches().then(Batches::default),
@@ -215,6 +219,7 @@ impl Generator {
     }
 
     pub fn next(&mut self, now_ms: u64) -> Op {
+        self.now_ms = now_ms;
         if let Some(op) = self.planned.pop() {
             return op;
         }
@@ -238,7 +243,12 @@ impl Generator {
                 ids.into_iter().collect(),
             ));
         }
-        if self.profile == Profile::Spill
+        if self.profile == Profile::Incidents && self.chance(25) {
+            let workspace = self.pick_workspace();
+            let endpoint = self.pick_endpoint(&workspace);
+            return Op::Incident(incidents::generate(&mut self.random, workspace, endpoint, now_ms));
+        }
+        if self.policy.archive.is_some_and(|archive| archive.holds_backlogs)
             && self.chance(10)
             && let Some((workspace, endpoint)) = self.pick_busy_endpoint()
         {
@@ -588,7 +598,11 @@ impl Generator {
         let traceparent = self.chance(3).then(|| "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".into());
         let body = (0..bytes).map(|_| self.random.random::<u8>()).collect::<Bytes>();
         let event = Event { id, event_type, workspace, contact, traceparent, body };
-        Append::new(&event, &routing.into(), &self.policy.plans)
+        let mut append = Append::new(&event, &routing.into(), &self.policy.plans);
+        if self.profile == Profile::Incidents {
+            append.published_ms = incidents::published_ms(&mut self.random, self.now_ms);
+        }
+        append
     }
 
     fn claim(&mut self) -> Op {
@@ -669,17 +683,19 @@ impl Generator {
     }
 
     fn commit_of(&mut self, lease: &Lease) -> Commit {
+        let has_incidents = self.profile == Profile::Incidents;
         let (outcome, status) = match self.random.random_range(0..100) {
             _ if self.avoids_trouble() => (Outcome::Delivered, Some(200)),
             0..30 if self.profile == Profile::Throttled => (Outcome::Failed(FailureReason::Status), Some(429)),
             35..65 if self.profile == Profile::Throttled => (Outcome::Delivered, Some(200)),
             0..15 => (Outcome::Failed(FailureReason::Timeout), None),
             15..22 => (Outcome::Failed(FailureReason::Auth), None),
-            22..35 if self.profile.has_chat() => (Outcome::Failed(FailureReason::Status), Some(429)),
+            22..35 if self.profile.has_chat() || has_incidents => (Outcome::Failed(FailureReason::Status), Some(429)),
             22..39 => (Outcome::Failed(FailureReason::Status), Some(500)),
             39..45 => (Outcome::Failed(FailureReason::Status), Some(404)),
             45..56 => (Outcome::Failed(FailureReason::Status), Some(503)),
             56..58 => (Outcome::Failed(FailureReason::Status), Some(410)),
+            58..64 if has_incidents => (Outcome::Skipped(SkipReason::Recalled), None),
             58..70 => (Outcome::Skipped(SkipReason::Unsubscribed), None),
             _ => (Outcome::Delivered, Some(200)),
         };
@@ -700,6 +716,7 @@ impl Generator {
             outcome,
             next,
             retry_after,
+            is_host_busy: has_incidents && !self.chance(3),
             spread: Duration::ZERO,
             ended_ago: Duration::from_millis(self.random.random_range(0..2_000)),
             row: Arc::new(AttemptRow {

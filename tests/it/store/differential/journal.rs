@@ -60,6 +60,7 @@ pub fn generate(random: &mut StdRng, workspace: WorkspaceId, endpoint: EndpointI
             let (knows_erasures, replay) = (random.random_range(0..6) > 0, random.random_range(0..6));
             let event = |id: EventId| QueuedEvent {
                 resend: id.as_str().ends_with(['0', '5']),
+                waited_ms: if id.as_str().ends_with(['0', '1']) { 300 } else { 0 },
                 id,
                 event_type: EventType::trusted("message.sent"),
                 contact: Some(ContactHash(random.random_range(0..6))),

@@ -53,6 +53,16 @@ const GROUPS: &[(&[Profile], &[Change])] = &[
     (&[Profile::Moves], MOVE_BUGS),
     (&[Profile::Addresses], ADDRESS_BUGS),
     (&[Profile::Spill], SPILL_BUGS),
+    (&[Profile::Incidents], INCIDENT_BUGS),
+];
+
+const INCIDENT_BUGS: &[Change] = &[
+    ("if stored == args.record then return true end", ""),
+    ("+ 1 ~= args.version then return false end", "+ 1 > args.version then return false end"),
+    ("decimal(lane.due_ms - lost_lease_ms)", "decimal(lane.due_ms)"),
+    ("now - published_ms >= WAIT_KEPT_FROM_MS", "now - published_ms > WAIT_KEPT_FROM_MS"),
+    ("' ' .. body_id .. waited", "' ' .. body_id"),
+    ("ipairs(is_for_owner and PEOPLE_CHANNELS or {})", "ipairs({})"),
 ];
 
 const SPILL_BUGS: &[Change] = &[

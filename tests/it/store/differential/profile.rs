@@ -37,11 +37,13 @@ pub enum Profile {
     Addresses,
     /// Batches, and backlogs that continue in an archive.
     Spill,
+    /// Batches and an archive, with pauses, busy hosts and events that have waited in the broker. With odd seeds, backlogs spill.
+    Incidents,
 }
 
 impl Profile {
     /// A run can only be selected by name, or get fresh seeds, if its profile is listed here.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::Plain,
         Self::Visits,
         Self::Batches,
@@ -60,6 +62,7 @@ impl Profile {
         Self::Moves,
         Self::Addresses,
         Self::Spill,
+        Self::Incidents,
     ];
 
     pub fn named(name: &str) -> Option<Self> {
@@ -75,6 +78,7 @@ impl Profile {
             200..300 => Self::ClockSteps,
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
+            750..760 => Self::Incidents,
             760..770 => Self::Spill,
             770..780 => Self::Addresses,
             780..790 => Self::Chat,
@@ -104,6 +108,7 @@ impl Profile {
                 | Self::Archive
                 | Self::Moves
                 | Self::Spill
+                | Self::Incidents
         )
     }
 
@@ -116,7 +121,11 @@ impl Profile {
     }
 
     pub fn has_archive(self) -> bool {
-        matches!(self, Self::Archive | Self::UnbatchedArchive | Self::HealthyArchive | Self::Spill)
+        matches!(self, Self::Archive | Self::UnbatchedArchive | Self::HealthyArchive | Self::Spill | Self::Incidents)
+    }
+
+    pub fn spills(self, seed: u64) -> bool {
+        self == Self::Spill || (self == Self::Incidents && seed % 2 == 1)
     }
 
     pub fn has_chat(self) -> bool {

@@ -81,6 +81,7 @@ fn event(number: u64, (contact, bytes): (u64, usize), at_ms: u64) -> QueuedEvent
         contact: Some(ContactHash(contact)),
         traceparent: None,
         at_ms,
+        waited_ms: number % 2 * 300,
         resend: false,
         original_seq: None,
         first_at_ms: None,

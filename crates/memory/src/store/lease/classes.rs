@@ -54,7 +54,7 @@ fn is_excused(endpoint: &EndpointState, commit: &Commit, operation: &Operation<'
 
 /// Whether the failure is a 429 that our pace has [provoked](recadero_core::settings::found_pace).
 fn is_provoked(endpoint: &EndpointState, lane: &Lane, commit: &Commit, operation: &Operation<'_>) -> bool {
-    if commit.pause_after_429().is_none() || commit.config.format.is_chat() {
+    if commit.pause_after_429().is_none() || commit.is_channel_busy() {
         return false;
     }
     if endpoint.health.probe.is_some() {
