@@ -107,11 +107,7 @@ async fn metrics_and_health_are_served_without_authentication() {
     assert_eq!((ready.status, ready.body), (200, json!({"ready": true, "missing": []})));
     let scraped = send_request(address, "GET", "/metrics", "", "").await;
     assert!(scraped.head.contains("content-type: text/plain; version=0.0.4"), "{}", scraped.head);
-    assert!(
-        scraped.body.as_str().unwrap().contains("\nrecadero_backlog_events{status=\"enabled\"} 0\n"),
-        "{:?}",
-        scraped.body
-    );
+    assert!(scraped.body.as_str().unwrap().contains("\nrecadero_build_info{"), "{:?}", scraped.body);
 }
 
 /// Serves these routes and returns the address.

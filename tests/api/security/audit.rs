@@ -64,8 +64,10 @@ fn every_route_is_listed_and_every_change_has_an_audit_action() {
 fn path_of(operation: &Operation, workspace: &str, endpoint: &str, event: &str) -> String {
     let path = operation.path.replace("{workspace}", workspace).replace("{endpoint}", endpoint);
     let path = path.replace("{event}", event).replace("{channel}", "slack");
-    path.replace("{contact}", "some-contact").replace("{id}", "some-token")
+    path.replace("{contact}", "some-contact").replace("{id}", "some-token").replace("{host}", "r.example")
 }
+
+const RECALL: &str = r#"{"event_types":["contact.updated"],"since":"2020-01-01T00:00:00Z","all_workspaces":true}"#;
 
 /// The parameters with which an operation succeeds.
 struct Prepared {
@@ -114,6 +116,7 @@ async fn prepare(service: &Service, operation: &Operation) -> Prepared {
             (_, "tokens" | "staff-tokens") => text(r#"{"name":"ERP"}"#),
             (_, "endpoints") => text(r#"{"url":"https://new.example/","events":["*"]}"#),
             (_, "test") => text(r#"{"event_type":"message.sent"}"#),
+            (_, "recalls") => text(RECALL),
             (_, "recover") => text(r#"{"since":"2020-01-01T00:00:00Z"}"#),
             _ => String::new(),
         },
@@ -173,6 +176,9 @@ async fn every_audited_operation_leaves_an_entry(kind: StoreKind) {
             let added = service.post("/v1/workspaces/acme/notices/addresses", r#"{"address":"bo@acme.test"}"#).await;
             path = path.replace("some-token", added.body["id"].as_str().unwrap());
         }
+        if path.starts_with("/v1/recalls/") {
+            path = path.replace("some-token", service.post("/v1/recalls", RECALL).await.body["id"].as_str().unwrap());
+        }
         if path.ends_with("/some-token") {
             let staff = service.post("/v1/staff-tokens", r#"{"name":"Support"}"#).await.body;
             path = path.replace("some-token", staff["id"].as_str().unwrap());
@@ -205,7 +211,8 @@ async fn every_audited_operation_leaves_an_entry(kind: StoreKind) {
 /// The scopes that a route requires. `None` if only administrators can use it.
 fn required_scopes(method: &str, path: &str) -> Option<Vec<&'static str>> {
     let is_platform = ["/v1/workspaces", "/v1/endpoints", "/v1/rejected", "/v1/rejected/replay"].contains(&path);
-    if is_platform || path.contains("tokens") || path == "/v1/workspaces/acme" && method != "GET" {
+    let is_incident = ["/v1/pause", "/v1/recalls", "/v1/hosts"].iter().any(|prefix| path.starts_with(prefix));
+    if is_platform || is_incident || path.contains("tokens") || path == "/v1/workspaces/acme" && method != "GET" {
         return None;
     }
     Some(match method {

@@ -36,7 +36,7 @@ pub fn operations(workspace: &str, endpoint: &str) -> Vec<(String, String, Value
     for (path, item) in document["paths"].as_object().unwrap() {
         let path = path.replace("{workspace}", workspace).replace("{endpoint}", endpoint);
         let path = path.replace("{event}", "some-event").replace("{contact}", "some-contact");
-        let path = path.replace("{channel}", "slack").replace("{id}", "some-token");
+        let path = path.replace("{channel}", "slack").replace("{id}", "some-token").replace("{host}", "r.example");
         assert!(!path.contains('{'), "{path}: a parameter has no value");
         for (method, operation) in item.as_object().unwrap() {
             operations.push((method.to_uppercase(), path.clone(), operation.clone()));
@@ -98,7 +98,8 @@ async fn read_only_tokens_cannot_change_anything(kind: StoreKind) {
     let before = service.get(&endpoint).await.body;
     for (method, path, _) in operations("acme", id) {
         let response = service.send_as(&token, &method, &path, r#"{"event_type":"message.sent"}"#).await;
-        let is_for_admins = ["/v1/workspaces", "/v1/endpoints"].contains(&&*path)
+        let is_for_admins = ["/v1/workspaces", "/v1/endpoints", "/v1/pause", "/v1/recalls", "/v1/hosts"]
+            .contains(&&*path)
             || path.starts_with("/v1/rejected")
             || path.starts_with("/v1/staff-tokens");
         let expected = match &*method {
