@@ -2,29 +2,23 @@
 
 mod adopt;
 mod archive;
-mod asyncapi;
 mod bench;
 mod client;
-mod completions;
-mod deliveries;
 mod doctor;
+mod documents;
 mod endpoints;
 mod events;
 mod health;
-mod hosts;
+mod incidents;
 mod keys;
 mod listen;
-mod man;
 mod migrate;
 mod missing;
-mod openapi;
 mod output;
 mod progress;
 pub mod publish;
-mod recalls;
 mod rejected;
 mod safeguards;
-mod scripts;
 pub mod serve;
 mod tokens;
 pub mod topology;
@@ -39,7 +33,9 @@ use futures_util::FutureExt as _;
 use recadero_sender::install_crypto;
 
 use self::doctor::InvalidConfiguration;
+use self::documents::{asyncapi, completions, man, openapi, scripts};
 pub(crate) use self::endpoints::apply_endpoints;
+use self::incidents::{deliveries, hosts, recalls};
 use crate::config::ConfigError;
 use crate::{command, dev};
 

@@ -12,9 +12,9 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use super::client::{Api, Client, PAGE_SIZE, Record, Refusal, encoded, endpoint_path, with_query, workspace_path};
+use super::incidents::recalls;
 use super::output::{self, count, text};
 use super::progress::Progress;
-use super::recalls;
 use crate::input::flags::{self, Trimmed};
 
 /// The number of endpoints that are read at the same time.

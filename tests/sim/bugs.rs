@@ -922,7 +922,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::RecallMissesCopies,
-        file: "crates/core/src/store/interventions.rs",
+        file: "crates/core/src/store/membership/interventions.rs",
         correct: "event.first_at_ms.unwrap_or(event.at_ms)",
         wrong: "event.at_ms",
     },
@@ -934,7 +934,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::RecallsAllWorkspaces,
-        file: "crates/core/src/store/interventions.rs",
+        file: "crates/core/src/store/membership/interventions.rs",
         correct: "self.workspace.as_ref().is_none_or(|own| own == workspace)",
         wrong: "true",
     },

@@ -49,6 +49,8 @@ pub struct Facts<'a> {
     pub now_ms: u64,
     /// Whether its events wait because of an outage on the platform's side.
     pub is_our_outage: bool,
+    /// Whether it is on a [busy host](crate::store::interventions::BusyHost).
+    pub is_host_busy: bool,
     /// The newest rows of its log, newest first.
     pub log: Vec<Attempt>,
     /// The rows that led to its oldest dropped event, if it may have accepted their status since.
@@ -87,6 +89,8 @@ pub struct Report {
     pub missing: Missing,
     /// Whether its next attempt should have begun.
     pub is_overdue: bool,
+    /// As in [`Facts`]. A limit of its receiver then ends by itself.
+    pub is_host_busy: bool,
 }
 
 impl<'a> Facts<'a> {
@@ -96,6 +100,7 @@ impl<'a> Facts<'a> {
             endpoint,
             now_ms,
             is_our_outage: false,
+            is_host_busy: false,
             log: Vec::new(),
             before_drop: Vec::new(),
             progress: None,
@@ -138,6 +143,7 @@ impl Report {
             remedies: if delay.is_some() { speed.remedies() } else { Vec::new() },
             paced_ms: speed.paced_time_ms(facts.endpoint.backlog_events).filter(|ms| *ms > 0),
             is_overdue: facts.endpoint.is_overdue(facts.now_ms),
+            is_host_busy: facts.is_host_busy,
             receiver,
             blame,
             speed,

@@ -44,7 +44,7 @@ const PASSED_ON_FOR: Duration = Duration::from_secs(10 * 60);
 /// The time limit for passing them on, and for reading them. The lane waits meanwhile.
 const CALL_TIME_MAX: Duration = Duration::from_millis(500);
 
-/// The stalls of the lanes that still have events.
+/// The stalls of the lanes that may have more events.
 pub struct Stalls(Mutex<LruCache<LaneId, LaneStalls>>);
 
 /// The stalls of one lane, in Unix milliseconds.
@@ -88,7 +88,7 @@ impl Stalls {
         LaneStalls { ended: text.split(' ').filter_map(stall).collect(), current: None }
     }
 
-    /// Keeps the stalls of a lane that has more events.
+    /// Keeps the stalls of a lane for its next lease.
     pub fn keep(&self, lane: LaneId, stalls: LaneStalls) {
         self.0.lock().put(lane, stalls);
     }
@@ -117,9 +117,10 @@ impl LaneStalls {
         self.ended.extend(self.current.take().map(|current| current.since_ms..at_ms));
     }
 
-    /// Whether the head still waits for its attempt.
-    pub fn is_stalled(&self) -> bool {
-        self.current.is_some()
+    /// Whether the head still waits for its attempt, or a stall was long. A lane that has become empty may get more events of
+    /// that time from the archive.
+    pub fn may_apply_later(&self) -> bool {
+        self.current.is_some() || self.ended.iter().any(|stall| length_ms(stall) >= PASSED_ON_FROM_MS)
     }
 
     /// For how long the stalls have delayed an event that was received at this time.

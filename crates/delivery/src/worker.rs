@@ -96,9 +96,9 @@ pub async fn work(context: &WorkerContext, slot: &AttemptSlot, lease: Box<Lease>
     stalls.begin(&lease, lease.due_ms.unwrap_or_else(|| context.components.clock.unix_ms()));
     let yielded = deliver(context, slot, lease, requested_at, &mut predecessor_ended_at, &mut stalls).await;
     let is_mine = context.members.is_mine(Partition::of(&lane.workspace, context.partitions));
-    if yielded != Yielded::NothingToDo && (!is_mine || context.draining.load(Ordering::Relaxed)) {
+    if !is_mine || context.draining.load(Ordering::Relaxed) {
         stalls.pass_on(store, &lane).await;
-    } else if predecessor_ended_at.is_some() || stalls.is_stalled() {
+    } else if predecessor_ended_at.is_some() || stalls.may_apply_later() {
         context.stalls.keep(lane.clone(), stalls);
     }
     context.predecessors.set(lane, predecessor_ended_at);

@@ -44,7 +44,8 @@ impl Reporter<'_> {
     ) -> Report {
         let Self { store, policy, now_ms } = *self;
         let id = &endpoint.id;
-        let mut facts = Facts { is_our_outage, ..Facts::of_record(endpoint, now_ms) };
+        let is_host_busy = store.interventions().busy_until_ms(&endpoint.config.url, now_ms).is_some();
+        let mut facts = Facts { is_our_outage, is_host_busy, ..Facts::of_record(endpoint, now_ms) };
         let has_dropped = endpoint.dropped.missed() > 0;
         let is_full = depth == Depth::Full;
         let culprit = blame::culprit(endpoint);

@@ -2,6 +2,7 @@
 
 pub(crate) mod census;
 pub(crate) mod format;
+pub(crate) mod interventions;
 pub(crate) mod scripts;
 
 use async_trait::async_trait;

@@ -16,8 +16,8 @@ use crate::connection::{Access, ConnectionPool, Connector, permissions, server_c
 use crate::durability::{Check, Durability};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
 use crate::identity::Identities;
-use crate::interventions::KnownInterventions;
 use crate::membership::format::{Registration, StoredFormat};
+use crate::membership::interventions::KnownInterventions;
 use crate::replication::Replication;
 use crate::replication::watch;
 use crate::schema::keys::Keys;

@@ -337,6 +337,12 @@ texts! {
         }
         enabled_again { en: "It has been enabled again since.", es: "Ya se volvió a habilitar." }
         disabled_again { en: "It has been disabled again since.", es: "Después se volvió a deshabilitar." }
+        fails_after_outage {
+            en: "The service that hosts this webhook in {workspace} had an outage, which is over. We enabled the webhook, but it \
+                 has been disabled again since. Open it to see why.",
+            es: "El servicio que aloja este webhook de {workspace} sufrió una caída, que ya ha terminado. Habilitamos el webhook, \
+                 pero después se volvió a deshabilitar. Ábrelo para ver el motivo.",
+        }
         nothing_to_do { en: "You don't need to do anything.", es: "No tienes que hacer nada." }
         enable_button { en: "Test and enable the webhook", es: "Probar y habilitar el webhook" }
         resend_button { en: "Resend the missing events", es: "Reenviar los eventos que faltan" }

@@ -59,7 +59,8 @@ async fn after_a_recall_no_wrong_event_goes_out_and_no_good_one_is_missing() {
     it.second.restart().await;
     assert_eq!(it.service.get_endpoint(&enabled[0]).await["report"]["state"], "postponed");
     until("the gauge is set", TIMEOUT, async || metric(&it.second, "recadero_deliveries_paused").await == 1.0).await;
-    it.run(&recall).await;
+    let printed = it.run(&recall).await;
+    assert!(printed.contains(&format!("the recall covers {affected} workspaces")), "{printed}");
     it.publish(&endpoints[..affected], &[(WRONG, "corrected".to_owned())]).await;
     assert_eq!(receiver.count(), sent);
     receiver.respond_with(|_| Response::ok());
@@ -99,6 +100,9 @@ async fn no_way_to_send_again_brings_a_recalled_event_back_until_the_recall_is_u
     tokio::time::sleep(TWO_SECONDS).await;
     receiver.respond_with(|_| Response::ok());
     receiver.take_requests();
+
+    let resend = format!("{}/dropped/wrong-0/resend", endpoint.path());
+    assert_eq!(it.service.process.api("POST", &resend, Some(&json!({}))).await.0, 409);
 
     // A copy has the time of its resend, which is after the period.
     for endpoint in &endpoints {
@@ -156,4 +160,22 @@ async fn a_recall_says_that_events_wait_in_rabbitmq_and_refuses_slips() {
         assert!(status == 422 && problem["detail"].as_str().unwrap().contains(field), "{body}: {problem}");
     }
     assert_eq!(it.lines("recalls list").await.len(), 1);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_recall_warns_of_events_that_a_router_holds_while_redis_is_full() {
+    let it = Installation::start(&[]).await;
+    let receiver = Receiver::ok().await;
+    let endpoints = it.connect(0..1, &receiver).await;
+    let request = json!({"event_types": [WRONG], "since": "2020-01-01", "workspace": "w0", "dry_run": true});
+    let waiting = async || it.service.call("POST", "/v1/recalls", request.clone()).await["waiting_in_rabbitmq"].take();
+    until("the routers work", TIMEOUT, async || waiting().await == 0).await;
+
+    it.service.redis.cli(&["CONFIG", "SET", "maxmemory", "1"]).await;
+    it.publish(&endpoints, &events(0..3)).await;
+    until("the number is unknown", TIMEOUT, async || waiting().await.is_null()).await;
+    let printed = it.run(&format!("events recall --type {WRONG} --since 1h --workspace w0")).await;
+    assert!(printed.contains("events may still wait in RabbitMQ"), "{printed}");
+    assert!(printed.contains("the recall covers no event so far"), "{printed}");
 }

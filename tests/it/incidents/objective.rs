@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use lapin::types::AMQPValue;
 use recadero_core::process::clock::Clock;
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::Installation;
 use crate::rig::publish::headers;
 use crate::rig::recadero::Process;
 use crate::rig::receiver::{Receiver, Response};
@@ -138,4 +139,21 @@ async fn a_receivers_own_outage_counts_no_event_and_neither_does_the_time_in_whi
     tokio::time::sleep(OUTAGE).await;
     it.service.call_endpoint(&it.endpoint, "POST", "/enable", json!({})).await;
     assert_eq!(late(&[&it.deliverer], 2 * EVENTS).await, [2 * EVENTS - 1, 0]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_pause_counts_for_the_events_that_wait_in_the_archive() {
+    let it = Installation::start(&[("RECADERO_BACKLOG_MAX_EVENTS", "20")]).await;
+    let receiver = Receiver::ok().await;
+    let endpoints = it.connect(0..1, &receiver).await;
+    it.run("deliveries pause").await;
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let events: Vec<_> = (0..2 * EVENTS).map(|number| ("message.sent", format!("e{number}"))).collect();
+    it.publish(&endpoints, &events).await;
+    let is_stored = |backlog: &Value| backlog["events"] == events.len() && backlog["archived"].as_u64() > Some(0);
+    it.service.until_endpoint(&endpoints[0], "the backlog spills", |shown| is_stored(&shown["backlog"])).await;
+    tokio::time::sleep(OUTAGE).await;
+    it.run("deliveries resume").await;
+    assert_eq!(late(&[&it.service.process, &it.second], events.len()).await, [events.len(); 2]);
 }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Installation;
 use crate::faults::sized;
@@ -67,6 +67,8 @@ async fn two_commands_name_the_host_and_deliver_everything() {
         Response::ok()
     });
     let recover = format!("hosts recover {name} --since 2h");
+    let too_late = it.run(&format!("hosts recover {name} --since 0s --dry-run")).await;
+    assert!(too_late.contains(&format!("endpoints that stay disabled: {};", busy.len())), "{too_late}");
     let planned = it.lines(&format!("{recover} --dry-run")).await;
     assert!(accepted.lock().unwrap().is_empty());
     let began = Instant::now();
@@ -89,4 +91,18 @@ async fn two_commands_name_the_host_and_deliver_everything() {
     let all_clears = || smtp.mails().iter().filter(|mail| mail.parsed().subject().unwrap().contains("is over")).count();
     until("each owner is told once", 4 * TIMEOUT, async || all_clears() == on_host - 1).await;
     assert_eq!(it.audited().await[0], "host_recovered");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_owner_of_an_endpoint_on_a_busy_host_is_not_advised_to_set_a_rate() {
+    let it = Installation::start(&[("RECADERO_RETRY_DELAYS", "50ms")]).await;
+    let host = Receiver::start(|_| Response::status(500)).await;
+    let endpoints = it.connect(0..1, &host).await;
+    it.publish(&endpoints, &events(1)).await;
+    it.service.until_endpoint(&endpoints[0], "it is dropped", |shown| shown["dropped"]["events"] == 1).await;
+    host.respond_with(|_| Response::status(429));
+    it.run(&format!("hosts recover 127.0.0.1:{} --since 1h", host.port())).await;
+    let is_left_alone = |report: &Value| report["state"] == "limited" && report["next_step"].is_null();
+    it.service.until_endpoint(&endpoints[0], "it is limited", |shown| is_left_alone(&shown["report"])).await;
 }

@@ -254,6 +254,7 @@ impl Service {
     /// its list of dropped events.
     pub async fn resend_if_dropped(&self, at: &EventPath) -> Result<Option<Endpoint>, Problem> {
         let endpoint = self.entitled_endpoint(UrlAccess::MASKED, &at.workspace, &at.endpoint).await?;
+        self.require_not_recalled(&at.workspace, &at.endpoint, &at.event).await?;
         if self.resend_dropped(&at.workspace, &at.endpoint, std::slice::from_ref(&at.event)).await? == 0 {
             audit::describe_void();
             return Ok(None);

@@ -272,7 +272,7 @@ impl Service {
     }
 
     /// Refuses an event that a worker would only withdraw.
-    async fn require_not_recalled(
+    pub(super) async fn require_not_recalled(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,

@@ -8,6 +8,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use recadero_core::ids::{EventType, WORKSPACE_RULE, WorkspaceId};
 use recadero_core::process::clock::{HOUR_MS, rfc3339};
+use recadero_core::process::roles::Role;
 use recadero_core::store::interventions::{RECALLS_MAX, Recall};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -28,6 +29,9 @@ const AHEAD_MS_MAX: u64 = 24 * HOUR_MS;
 
 /// How long a recall waits to learn what RabbitMQ holds.
 const BROKER_TIME_MAX: Duration = Duration::from_secs(3);
+
+/// The pause between two looks at whether the routers work.
+const CENSUS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A request to withdraw events.
 #[derive(Deserialize, ToSchema)]
@@ -78,7 +82,7 @@ pub struct RecallView {
     #[schema(nullable = false, format = DateTime)]
     undone_at: Option<String>,
     /// Only in the response to its creation: the events of any type that wait in RabbitMQ. Those that are received after
-    /// `until` are not withdrawn. Absent if RabbitMQ does not tell.
+    /// `until` are not withdrawn. Absent if that is not known, for example because a router holds events that it cannot store.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     waiting_in_rabbitmq: Option<u64>,
@@ -227,9 +231,13 @@ impl NewRecall {
 }
 
 impl Service {
-    /// The number of events that no router has taken yet, if RabbitMQ tells it.
+    /// The number of events that wait in RabbitMQ, if that is known. Its count leaves out those that a router has taken.
     async fn waiting_in_broker(&self) -> Option<u64> {
         let count = async {
+            // One that fails may hold events. One that has just started says within seconds that it works.
+            while self.census().is_some_and(|census| census.of(Role::Router).failing > 0) {
+                tokio::time::sleep(CENSUS_INTERVAL).await;
+            }
             let mut waiting = 0;
             for queue in 0..self.broker.queues() {
                 waiting += self.broker.queue_depth(queue).await.ok()??.ready;

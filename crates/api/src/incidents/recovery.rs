@@ -74,6 +74,8 @@ pub struct RecoveredView {
     endpoint: EndpointId,
     /// Whether it was enabled.
     enabled: bool,
+    /// Whether it stays disabled, because that happened before `since` or its receiver has answered 410.
+    stays_disabled: bool,
     /// The dropped events that wait again in their order.
     restored: u64,
     /// The dropped events that a replay sends, behind newer ones.
@@ -88,7 +90,7 @@ pub struct RecoveredView {
 ///
 /// Enables the endpoints of the host that were disabled automatically since a time, and restores their dropped events in order.
 /// The other dropped events that were received since then are replayed, also at endpoints that have stayed enabled. Their owners
-/// are told that the outage is over. Endpoints that a person has disabled, and events that one has discarded, are left alone.
+/// are told that the outage is over. Endpoints that a person or a 410 has disabled, and discarded events, are left alone.
 ///
 /// For 24 hours, a 429 of the host uses no attempt and no error quota, so its limits only delay the events.
 ///
@@ -169,21 +171,24 @@ impl Service {
         since_ms: u64,
         is_dry_run: bool,
     ) -> Option<RecoveredView> {
-        let stays_disabled = endpoint.disabled.is_some_and(|disabled| {
-            disabled.at_ms < since_ms || matches!(disabled.reason, DisableReason::Manual | DisableReason::Unverified)
-        });
-        if stays_disabled || endpoint.paused {
+        let reason = endpoint.disabled.map(|disabled| disabled.reason);
+        if matches!(reason, Some(DisableReason::Manual | DisableReason::Unverified)) || endpoint.paused {
             return None;
         }
+        let was_disabled_earlier = endpoint.disabled.is_some_and(|disabled| disabled.at_ms < since_ms);
         let mut view = RecoveredView {
             workspace: workspace.clone(),
             endpoint: endpoint.id.clone(),
             enabled: false,
+            stays_disabled: was_disabled_earlier || reason == Some(DisableReason::Gone),
             restored: 0,
             replayed: 0,
             left: endpoint.dropped.missed(),
             error: None,
         };
+        if view.stays_disabled {
+            return Some(view);
+        }
         let result = self.enable_and_replay(endpoint, since_ms, is_dry_run, &mut view).await;
         view.error = result.err().map(|problem| problem.sentence().to_owned());
         let has_changed = view.enabled || view.replayed > 0;

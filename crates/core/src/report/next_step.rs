@@ -46,6 +46,8 @@ impl NextStep {
         match (report.state, receiver.verdict) {
             (State::Paused | State::Postponed, _) => None,
             (State::Unverified { .. }, _) => Some(Self::change_format(config).unwrap_or(Self::Enable)),
+            // A rate would outlast the recovery.
+            (State::Limited { .. }, _) if facts.is_host_busy => None,
             (State::Limited { pace: None }, _) if has_changed_since_429(facts.endpoint) => None,
             (State::Limited { .. }, _) => Some(Self::change_rate(config)),
             // The few failures of a bystander may have been chance.

@@ -105,6 +105,7 @@ fn a_receiver_that_limits_its_requests_has_one_state_and_one_step() {
         ("limited too_many set_rate",   backlog().answered(429).retried().in_outage().at_found_pace(8)),
         ("limited too_many set_rate",   backlog().answered(429).retried().in_outage().tested(200)),
         ("limited too_many lower_rate", backlog().at_rate(20, 1).refused(SECOND)),
+        ("limited too_many -",          backlog().refused(31 * SECOND).on_busy_host()),
         ("limited too_many -",          backlog().answered(429).retried().in_outage().changed()),
         // It ends with the backlog, with a rate that the receiver allows, and with another failure.
         ("healthy - -",                 given().delivering(20).refused(SECOND).at_found_pace(8)),

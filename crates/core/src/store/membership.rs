@@ -1,4 +1,6 @@
-//! The deliverers that are alive, and notifications between processes.
+//! The deliverers that are alive, notifications between processes, and the orders that come with their heartbeats.
+
+pub mod interventions;
 
 use async_trait::async_trait;
 use tokio::sync::mpsc;

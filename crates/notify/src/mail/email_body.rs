@@ -277,9 +277,8 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
     }
     match facts.endpoint.as_ref().map(|endpoint| endpoint.disabled.is_some()) {
         Some(false) if occasion.is_disabling() => paragraphs.push(texts.enabled_again),
-        Some(true) if matches!(occasion, Occasion::Recovered | Occasion::HostRecovered) => {
-            paragraphs.push(texts.disabled_again)
-        }
+        Some(true) if occasion == Occasion::Recovered => paragraphs.push(texts.disabled_again),
+        Some(true) if occasion == Occasion::HostRecovered => paragraphs = vec![texts.fails_after_outage],
         _ => {}
     }
     paragraphs

@@ -35,6 +35,11 @@ texts! {
             en: "The settings have changed since. The next attempts show whether that helps.",
             es: "Los ajustes han cambiado desde entonces. Los próximos intentos mostrarán si ha servido.",
         }
+        /// Follows it while its host recovers.
+        limited_by_recovery {
+            en: "The service that hosts it had an outage, and many webhooks are catching up at once. You do not need to do anything.",
+            es: "El servicio que lo aloja sufrió una caída y muchos webhooks se están poniendo al día a la vez. No tienes que hacer nada.",
+        }
         swallowed_events {
             en: "Some events count as delivered, but the answers show that they probably did not arrive. A resend includes \
                  all events of that period, so your server gets those that did arrive a second time.",

@@ -31,6 +31,7 @@ pub const CAPTCHA: &str = "<p>Verify you are human</p>";
 pub struct Given {
     endpoint: Endpoint,
     is_our_outage: bool,
+    is_host_busy: bool,
     log: Vec<Attempt>,
     progress: Option<Progress>,
     conditions: ConditionCounts,
@@ -44,6 +45,7 @@ pub fn given() -> Given {
     Given {
         endpoint: Endpoint::for_tests(),
         is_our_outage: false,
+        is_host_busy: false,
         log: Vec::new(),
         progress: None,
         conditions: ConditionCounts::default(),
@@ -55,9 +57,10 @@ pub fn given() -> Given {
 
 impl Given {
     fn facts(&self) -> Facts<'_> {
-        let Self { is_our_outage, log, progress, conditions, lost, replay, culprit, .. } = self.clone();
+        let Self { is_our_outage, is_host_busy, log, progress, conditions, lost, replay, culprit, .. } = self.clone();
         Facts {
             is_our_outage,
+            is_host_busy,
             log,
             progress,
             conditions,
@@ -267,6 +270,11 @@ impl Given {
 
     pub fn in_our_outage(mut self) -> Self {
         self.is_our_outage = true;
+        self
+    }
+
+    pub fn on_busy_host(mut self) -> Self {
+        self.is_host_busy = true;
         self
     }
 

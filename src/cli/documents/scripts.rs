@@ -29,5 +29,5 @@ pub fn run(options: Options) -> anyhow::Result<()> {
             script.text.clone()
         }
     };
-    super::output::print(&text)
+    crate::cli::output::print(&text)
 }

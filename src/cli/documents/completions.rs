@@ -13,12 +13,12 @@ pub struct Options {
 
 pub fn run(options: Options) -> anyhow::Result<()> {
     let mut script = Vec::new();
-    generate(options.shell, &mut super::Cli::command(), "recadero", &mut script);
+    generate(options.shell, &mut crate::cli::Cli::command(), "recadero", &mut script);
     let mut script = String::from_utf8(script)?;
     if options.shell == Shell::Bash {
         // Shortens the indentation, which is almost half of the script. The script can then be passed to a shell in an
         // argument or an environment variable, which Linux limits to 128 KiB.
         script = script.replace("    ", " ");
     }
-    super::output::print(&script)
+    crate::cli::output::print(&script)
 }

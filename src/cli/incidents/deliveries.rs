@@ -2,8 +2,8 @@
 
 use reqwest::Method;
 
-use super::client::{Api, Record};
-use super::output::{self, printable};
+use crate::cli::client::{Api, Record};
+use crate::cli::output::{self, printable};
 
 /// Pause and resume all deliveries
 ///
@@ -42,7 +42,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         Command::Resume(arguments) => (Method::DELETE, arguments),
         Command::Status(arguments) => (Method::GET, arguments),
     };
-    super::block_on(async {
+    crate::cli::block_on(async {
         let pause = Record::parse(&arguments.api.client()?.send(method, "/v1/pause", None).await?)?;
         if pause.raw("note").is_some() {
             eprintln!("note: {}", printable(&pause.text("note")));

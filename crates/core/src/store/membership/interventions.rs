@@ -14,11 +14,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
-use super::Result;
-use super::queued_event::QueuedEvent;
 use crate::ids::{EventType, WorkspaceId};
 use crate::parsing::host::HostPattern;
 use crate::process::clock::millis;
+use crate::store::Result;
+use crate::store::queued_event::QueuedEvent;
 
 /// The maximum number of recalls. A rule has to outlive its events in the archive, so only a person removes one.
 pub const RECALLS_MAX: usize = 100;

@@ -9,9 +9,9 @@ use recadero_core::process::clock::rfc3339;
 use reqwest::{Method, StatusCode};
 use serde_json::json;
 
-use super::client::{Api, Client, Page, Record, Refusal, encoded, endpoint_path};
-use super::output::{self, count, printable, text};
-use super::progress::Progress;
+use crate::cli::client::{Api, Client, Page, Record, Refusal, encoded, endpoint_path};
+use crate::cli::output::{self, count, printable, text};
+use crate::cli::progress::Progress;
 use crate::input::flags;
 
 /// The pause between two looks of `--wait` at the endpoints.
@@ -57,7 +57,7 @@ struct List {
 /// order. Other dropped events are replayed, and arrive after newer ones. Owners are told that the outage is over. For 24 hours, a
 /// 429 of the host uses no attempt and no error quota.
 ///
-/// Endpoints that a person has disabled stay disabled. If an endpoint cannot be recovered, the status is 1. The command is safe to
+/// Endpoints that a person or a 410 has disabled stay disabled. If an endpoint cannot be recovered, the status is 1. The command is safe to
 /// repeat, and needs an admin token.
 #[derive(clap::Args, Clone)]
 struct Recover {
@@ -86,8 +86,8 @@ fn host(text: &str) -> Result<HostPattern, &'static str> {
 
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
-        Command::List(options) => super::block_on(list(options)),
-        Command::Recover(options) => super::block_on(recover(options)),
+        Command::List(options) => crate::cli::block_on(list(options)),
+        Command::Recover(options) => crate::cli::block_on(recover(options)),
     }
 }
 
@@ -171,6 +171,12 @@ fn report(endpoints: &[Record], options: &Recover) -> anyhow::Result<()> {
         ))?;
     }
     eprintln!("{}{}", summary(endpoints), if options.dry_run { " (dry run)" } else { "" });
+    if let disabled @ 1.. = endpoints.iter().filter(|endpoint| stays_disabled(endpoint)).count() {
+        eprintln!(
+            "warning: endpoints that stay disabled: {disabled}; an earlier --since includes those that were disabled before it, \
+             unless their receiver has answered 410"
+        );
+    }
     if let left @ 1.. = total(endpoints, "left") {
         eprintln!(
             "warning: dropped events that are not sent: {left}; an earlier --since includes those that were received before it"
@@ -188,13 +194,17 @@ fn summary(endpoints: &[Record]) -> String {
     )
 }
 
+fn stays_disabled(endpoint: &Record) -> bool {
+    endpoint.value("stays_disabled") == true
+}
+
 fn total(endpoints: &[Record], field: &str) -> u64 {
     endpoints.iter().filter_map(|endpoint| endpoint.value(field).as_u64()).sum()
 }
 
 /// Follows each endpoint until it has caught up once. Fails if one has failed again.
 async fn wait(client: &Client, endpoints: &[Record]) -> anyhow::Result<()> {
-    let mut unfinished: Vec<_> = endpoints.iter().collect();
+    let mut unfinished: Vec<_> = endpoints.iter().filter(|endpoint| !stays_disabled(endpoint)).collect();
     let mut failing = 0;
     while !unfinished.is_empty() {
         tokio::time::sleep(POLL_INTERVAL).await;

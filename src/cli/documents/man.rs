@@ -13,7 +13,7 @@ pub struct Options {
 }
 
 pub fn run(options: Options) -> anyhow::Result<()> {
-    let mut page = super::Cli::command();
+    let mut page = crate::cli::Cli::command();
     // Sets the display names of the subcommands and passes global settings on to them.
     page.build();
     for name in options.command {
@@ -24,5 +24,5 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     page = page.name(name).version(env!("CARGO_PKG_VERSION"));
     let mut text = Vec::new();
     Man::new(page).render(&mut text)?;
-    super::output::print(&String::from_utf8(text)?)
+    crate::cli::output::print(&String::from_utf8(text)?)
 }

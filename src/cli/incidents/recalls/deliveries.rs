@@ -34,6 +34,10 @@ pub struct Delivery {
 }
 
 impl Delivery {
+    fn state(&self) -> &str {
+        self.state.as_deref().unwrap_or("unknown")
+    }
+
     pub fn path(&self) -> String {
         format!("{}/events/{}", endpoint_path(&self.workspace, &self.endpoint), event_segment(&self.event_id))
     }
@@ -115,9 +119,8 @@ impl Deliveries {
         }
     }
 
-    /// Prints a line for each, and their totals on stderr.
+    /// Prints a line for each.
     pub fn print(&self, json: bool) -> anyhow::Result<()> {
-        let state = |delivery: &Delivery| delivery.state.clone().unwrap_or_else(|| "unknown".to_owned());
         if json {
             for delivery in &self.all {
                 output::print(&output::json_lines([&Record::parse(&serde_json::to_vec(delivery)?)?]))?;
@@ -129,20 +132,24 @@ impl Deliveries {
                     it.endpoint.to_string(),
                     it.event_id.clone(),
                     it.received_at.clone(),
-                    state(it),
+                    it.state().to_owned(),
                 ]
             };
             let headings = ["WORKSPACE", "ENDPOINT", "EVENT", "RECEIVED", "STATE"];
             output::print(&output::table(headings, self.all.iter().map(row)))?;
         }
+        Ok(())
+    }
+
+    /// The number of their workspaces, and how many are in each state.
+    pub fn totals(&self) -> String {
         let mut by_state = BTreeMap::<_, usize>::new();
         for delivery in &self.all {
-            *by_state.entry(state(delivery)).or_default() += 1;
+            *by_state.entry(delivery.state()).or_default() += 1;
         }
         let totals: String = by_state.iter().map(|(state, events)| format!(", {events} {state}")).collect();
         let workspaces = self.all.iter().map(|delivery| &delivery.workspace).collect::<BTreeSet<_>>().len();
-        eprintln!("dry run: {}{totals}; nothing was withdrawn", count(workspaces, "workspace"));
-        Ok(())
+        format!("{}{totals}", count(workspaces, "workspace"))
     }
 
     /// Fails if some events could not be read.

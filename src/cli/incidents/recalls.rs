@@ -13,9 +13,9 @@ use reqwest::Method;
 use serde_json::json;
 
 use self::deliveries::{Deliveries, Delivery};
-use super::client::{Api, Client, Record, encoded};
-use super::output::{self, count, printable, text};
-use super::progress::Progress;
+use crate::cli::client::{Api, Client, Record, Refusal, encoded};
+use crate::cli::output::{self, count, printable, text};
+use crate::cli::progress::Progress;
 use crate::input::flags::{self, Trimmed};
 
 /// The time in which every process learns that a recall is undone.
@@ -32,7 +32,9 @@ Examples:
 /// Withdraw the events of a type and a period that have not been sent
 ///
 /// From two seconds on, none of them is sent, even after an endpoint is enabled or they are resent. Other events keep their
-/// order. Publish corrected events afterwards, with new ids. `recadero recalls` lists and undoes recalls. This needs an admin token.
+/// order. With an archive, the command then counts the events that the recall covers.
+///
+/// Publish corrected events afterwards, with new ids. `recadero recalls` lists and undoes recalls. This needs an admin token.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = EXAMPLES)]
 pub struct Recall {
@@ -87,7 +89,7 @@ struct List {
 /// Undo a recall, and send what it has withdrawn
 ///
 /// The events that still wait keep their place. Those that were skipped are resent, and arrive after newer ones. Finding them needs an
-/// archive. If some cannot be resent, the status is 1, and you can run the command again. This needs an admin token.
+/// archive. If some cannot be resent, it says why, and the status is 1. It is safe to repeat, and needs an admin token.
 #[derive(clap::Args, Clone)]
 struct Undo {
     /// Id of the recall
@@ -101,8 +103,8 @@ struct Undo {
 
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
-        Command::List(options) => super::block_on(list(options)),
-        Command::Undo(options) => super::block_on(undo(options)),
+        Command::List(options) => crate::cli::block_on(list(options)),
+        Command::Undo(options) => crate::cli::block_on(undo(options)),
     }
 }
 
@@ -123,14 +125,26 @@ pub async fn recall(options: Recall) -> anyhow::Result<()> {
     match recall.value("waiting_in_rabbitmq").as_u64() {
         Some(0) => {}
         Some(waiting) => eprintln!("warning: {waiting} events of any type still wait in RabbitMQ; {advice}"),
-        None => eprintln!("warning: RabbitMQ does not tell whether events still wait there; {advice}"),
+        None => eprintln!("warning: events may still wait in RabbitMQ, because it or a router does not work; {advice}"),
     }
     if options.dry_run {
         let found = Deliveries::of(&client, &recall).await?;
         found.print(options.json)?;
+        eprintln!("dry run: {}; nothing was withdrawn", found.totals());
         return found.require_complete();
     }
-    output::print(&if options.json { output::json_lines([&recall]) } else { table(&[recall]) })
+    output::print(&if options.json { output::json_lines([&recall]) } else { table(std::slice::from_ref(&recall)) })?;
+    // A slip in the type or the period shows only in what the recall covers.
+    match Deliveries::of(&client, &recall).await {
+        Ok(found) if found.all.is_empty() => {
+            eprintln!("warning: the recall covers no event so far; check its type and period before you resume");
+        }
+        Ok(found) => eprintln!("the recall covers {}", found.totals()),
+        Err(error) => {
+            eprintln!("the recall applies, but its events were not counted: {}", printable(&error.to_string()))
+        }
+    }
+    Ok(())
 }
 
 async fn list(options: List) -> anyhow::Result<()> {
@@ -167,9 +181,16 @@ async fn undo(options: Undo) -> anyhow::Result<()> {
     let skipped: usize = by_endpoint.values().map(Vec::len).sum();
     let mut results =
         stream::iter(by_endpoint.values()).map(|it| resend(&client, it)).buffer_unordered(ENDPOINTS_AT_ONCE);
-    let (mut resent, progress) = (0, Progress::default());
-    while let Some(events) = results.next().await {
-        resent += events;
+    let mut resent = 0;
+    let mut failures = BTreeMap::<String, usize>::new();
+    let progress = Progress::default();
+    while let Some(results) = results.next().await {
+        for result in results {
+            match result {
+                Ok(()) => resent += 1,
+                Err(cause) => *failures.entry(cause).or_default() += 1,
+            }
+        }
         progress.report(|| format!("{resent} of {skipped} resent"));
     }
     if options.json {
@@ -177,20 +198,24 @@ async fn undo(options: Undo) -> anyhow::Result<()> {
     } else {
         output::print(&format!("{} resent\n", count(resent, "event")))?;
     }
+    for (cause, events) in failures {
+        eprintln!("{}: {}", count(events, "event"), printable(&cause));
+    }
     if resent < skipped {
-        bail!("{} could not be resent; run the command again for the rest", count(skipped - resent, "event"));
+        bail!("{} could not be resent, for the reasons above", count(skipped - resent, "event"));
     }
     found.require_complete()
 }
 
-/// Resends events to one endpoint, in order. Returns their number.
-async fn resend(client: &Client, deliveries: &[&Delivery]) -> usize {
-    let mut resent = 0;
+/// Resends events to one endpoint, in order. Returns the result of each, with the cause of a failure.
+async fn resend(client: &Client, deliveries: &[&Delivery]) -> Vec<Result<(), String>> {
+    let mut results = Vec::new();
     for delivery in deliveries {
-        match client.send(Method::POST, &format!("{}/resend", delivery.path()), Some(&json!({}))).await {
-            Ok(_) => resent += 1,
-            Err(error) => eprintln!("{}", printable(&error.to_string())),
-        }
+        let response = client.send(Method::POST, &format!("{}/resend", delivery.path()), Some(&json!({}))).await;
+        results.push(response.map(drop).map_err(|error| match error.downcast::<Refusal>() {
+            Ok(refusal) => refusal.detail,
+            Err(error) => error.to_string(),
+        }));
     }
-    resent
+    results
 }
