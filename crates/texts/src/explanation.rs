@@ -77,6 +77,9 @@ impl Explanation {
         if report.next_step == Some(NextStep::LowerRate) {
             Texts::of(locale).explanations.lower_rate.clone_into(&mut explanation.action);
         }
+        if report.cause == Some(Cause::TooMany) && report.is_host_busy {
+            Texts::of(locale).overview.limited_by_recovery.clone_into(&mut explanation.action);
+        }
         Some(explanation)
     }
 

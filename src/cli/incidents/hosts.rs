@@ -163,9 +163,9 @@ fn report(endpoints: &[Record], options: &Recover) -> anyhow::Result<()> {
     if options.json {
         output::print(&output::json_lines(endpoints))?;
     } else {
-        let fields = ["workspace", "endpoint", "enabled", "restored", "replayed", "left", "error"];
+        let fields = ["workspace", "endpoint", "enabled", "restored", "replayed", "left", "disabled_at", "error"];
         output::print(&table(
-            ["WORKSPACE", "ENDPOINT", "ENABLED", "RESTORED", "REPLAYED", "LEFT", "ERROR"],
+            ["WORKSPACE", "ENDPOINT", "ENABLED", "RESTORED", "REPLAYED", "LEFT", "DISABLED SINCE", "ERROR"],
             fields,
             endpoints,
         ))?;
@@ -173,8 +173,7 @@ fn report(endpoints: &[Record], options: &Recover) -> anyhow::Result<()> {
     eprintln!("{}{}", summary(endpoints), if options.dry_run { " (dry run)" } else { "" });
     if let disabled @ 1.. = endpoints.iter().filter(|endpoint| stays_disabled(endpoint)).count() {
         eprintln!(
-            "warning: endpoints that stay disabled: {disabled}; an earlier --since includes those that were disabled before it, \
-             unless their receiver has answered 410"
+            "note: endpoints that stay disabled: {disabled}; give an earlier --since only if the outage began earlier"
         );
     }
     if let left @ 1.. = total(endpoints, "left") {
@@ -195,7 +194,7 @@ fn summary(endpoints: &[Record]) -> String {
 }
 
 fn stays_disabled(endpoint: &Record) -> bool {
-    endpoint.value("stays_disabled") == true
+    endpoint.raw("disabled_at").is_some()
 }
 
 fn total(endpoints: &[Record], field: &str) -> u64 {

@@ -135,7 +135,7 @@ pub async fn recall(options: Recall) -> anyhow::Result<()> {
     }
     output::print(&if options.json { output::json_lines([&recall]) } else { table(std::slice::from_ref(&recall)) })?;
     // A slip in the type or the period shows only in what the recall covers.
-    match Deliveries::of(&client, &recall).await {
+    match Deliveries::of(&client, &recall).await.and_then(|found| found.require_complete().map(|()| found)) {
         Ok(found) if found.all.is_empty() => {
             eprintln!("warning: the recall covers no event so far; check its type and period before you resume");
         }

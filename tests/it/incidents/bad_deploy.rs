@@ -60,7 +60,10 @@ async fn after_a_recall_no_wrong_event_goes_out_and_no_good_one_is_missing() {
     assert_eq!(it.service.get_endpoint(&enabled[0]).await["report"]["state"], "postponed");
     until("the gauge is set", TIMEOUT, async || metric(&it.second, "recadero_deliveries_paused").await == 1.0).await;
     let printed = it.run(&recall).await;
-    assert!(printed.contains(&format!("the recall covers {affected} workspaces")), "{printed}");
+    assert!(
+        printed.contains(&format!("the recall covers {} events in {affected} workspaces", affected * each)),
+        "{printed}"
+    );
     it.publish(&endpoints[..affected], &[(WRONG, "corrected".to_owned())]).await;
     assert_eq!(receiver.count(), sent);
     receiver.respond_with(|_| Response::ok());

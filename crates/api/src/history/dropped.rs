@@ -148,7 +148,8 @@ fn read_filter<'a>(params: &'a Params, types: &'a EventTypes) -> Result<DroppedF
     params(EventPath),
     responses(
         (status = 200, body = Resent),
-        (status = 409, description = "`conflict`: a part of the endpoint's backlog waits in the archive",
+        (status = 409, description = "`conflict`: a part of the endpoint's backlog waits in the archive, or the platform has \
+            withdrawn the event",
             body = crate::problem::Body, content_type = "application/problem+json"),
     ),
 )]

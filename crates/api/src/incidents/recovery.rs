@@ -10,6 +10,7 @@ use axum::extract::State;
 use futures_util::{StreamExt, stream};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::parsing::host::HostPattern;
+use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::interventions::BUSY_HOSTS_MAX;
@@ -74,8 +75,9 @@ pub struct RecoveredView {
     endpoint: EndpointId,
     /// Whether it was enabled.
     enabled: bool,
-    /// Whether it stays disabled, because that happened before `since` or its receiver has answered 410.
-    stays_disabled: bool,
+    /// If it stays disabled, when that happened: before `since`, or because its receiver said that it is gone. Otherwise null.
+    #[schema(format = DateTime)]
+    disabled_at: Option<String>,
     /// The dropped events that wait again in their order.
     restored: u64,
     /// The dropped events that a replay sends, behind newer ones.
@@ -175,19 +177,19 @@ impl Service {
         if matches!(reason, Some(DisableReason::Manual | DisableReason::Unverified)) || endpoint.paused {
             return None;
         }
-        let was_disabled_earlier = endpoint.disabled.is_some_and(|disabled| disabled.at_ms < since_ms);
+        let stays_disabled = endpoint.disabled.filter(|it| it.at_ms < since_ms || it.reason == DisableReason::Gone);
         let mut view = RecoveredView {
             workspace: workspace.clone(),
             endpoint: endpoint.id.clone(),
             enabled: false,
-            stays_disabled: was_disabled_earlier || reason == Some(DisableReason::Gone),
+            disabled_at: stays_disabled.map(|disabled| rfc3339(disabled.at_ms)),
             restored: 0,
             replayed: 0,
             left: endpoint.dropped.missed(),
             error: None,
         };
-        if view.stays_disabled {
-            return Some(view);
+        if stays_disabled.is_some() {
+            return Some(RecoveredView { left: 0, ..view });
         }
         let result = self.enable_and_replay(endpoint, since_ms, is_dry_run, &mut view).await;
         view.error = result.err().map(|problem| problem.sentence().to_owned());

@@ -93,10 +93,9 @@ impl Diagnosis {
         let texts = &page.texts.repair;
         match (report.next_step, report.state) {
             (_, State::Behind) => {}
-            (None, State::Limited { .. }) if report.is_host_busy => {
-                self.action = Some(page.texts.overview.limited_by_recovery.to_owned());
+            (None, State::Limited { .. }) if !report.is_host_busy => {
+                self.action = Some(page.texts.overview.limited_changed.to_owned())
             }
-            (None, State::Limited { .. }) => self.action = Some(page.texts.overview.limited_changed.to_owned()),
             // Its button has its own words.
             (Some(NextStep::AcceptStatus(_)), _) if page.may_write() => {}
             (Some(NextStep::Test), _) if report.cause != Some(Cause::PreviousSecret) => {

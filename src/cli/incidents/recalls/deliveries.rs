@@ -141,7 +141,7 @@ impl Deliveries {
         Ok(())
     }
 
-    /// The number of their workspaces, and how many are in each state.
+    /// How many there are, in how many workspaces, and in each state. An event counts once for each endpoint.
     pub fn totals(&self) -> String {
         let mut by_state = BTreeMap::<_, usize>::new();
         for delivery in &self.all {
@@ -149,7 +149,7 @@ impl Deliveries {
         }
         let totals: String = by_state.iter().map(|(state, events)| format!(", {events} {state}")).collect();
         let workspaces = self.all.iter().map(|delivery| &delivery.workspace).collect::<BTreeSet<_>>().len();
-        format!("{}{totals}", count(workspaces, "workspace"))
+        format!("{} in {}{totals}", count(self.all.len(), "event"), count(workspaces, "workspace"))
     }
 
     /// Fails if some events could not be read.
