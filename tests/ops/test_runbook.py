@@ -82,6 +82,7 @@ class WithSystemd(Installing):
             # The installation is healthy, so `grep` finds nothing. Nobody is there to confirm.
             command = re.sub(r"\| (grep ('[^']*'|[^|#])*)", r"| { \1 || test $? = 1; } ", command)
             command = re.sub(r"--disabled-since \w+", r"\g<0> --yes", command)
+            command = command.replace("--type contact.updated", "--type order.paid")
             if "rcl_…" in command:
                 command = command.replace("rcl_…", re.search(r"rcl_\w+", reader.type("recadero recalls list"))[0])
             printed = reader.paste(command.replace("--workspace acme", "--workspace trial"))
