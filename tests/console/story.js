@@ -1,19 +1,20 @@
-// The help article's story, with `recadero serve`, Redis, RabbitMQ and an SMTP server: a customer connects a webhook, its
-// receiver breaks, an e-mail comes, the customer presses Enable, and the receiver has everything.
+// The help article's story, with `recadero serve`, Redis, RabbitMQ, an archive and an SMTP server: a customer connects a webhook, its
+// receiver breaks, an e-mail comes, the customer signs in at the platform and presses Enable, and the receiver has everything.
 "use strict";
 
 const assert = require("node:assert");
-const http = require("node:http");
 const { after, before, describe, it } = require("node:test");
 
+const { serveWithArchive } = require("./rig/archived_service");
 const { User } = require("./rig/browser");
 const { Mailbox } = require("./rig/mailbox");
+const { Platform } = require("./rig/platform");
 const { until } = require("./rig/process");
 const { Receiver } = require("./rig/receiver");
-const { Service } = require("./rig/service");
 
 /** The default quota is exceeded by failure 31: seven events have then had their four attempts. */
 const [EVENTS, DROPPED, WAITING] = [25, 7, 18];
+const PASSWORD = "known only to the platform";
 const ERROR_TEXT = "Internal Server Error\n  could not connect to <b>database</b> \"orders\"\n  at OrderStore.save (store.js:41)";
 
 const ENGLISH = {
@@ -49,31 +50,20 @@ const CUSTOMERS = [
 module.exports = (shared) => describe("an outage", { concurrency: false }, () => {
     let mailbox, platform, service;
 
-    /** The platform's sign-in, whose user belongs to every workspace. It does what docs/guides/embedding.md asks for. */
-    async function signIn(request, response) {
-        const query = new URL(request.url, "http://127.0.0.1").searchParams;
-        if (!query.has("workspace")) return response.writeHead(404).end();
-        const token = await service.api("POST", `/v1/workspaces/${query.get("workspace")}/tokens`, { page: query.get("page") });
-        platform.signIns.push(query.get("workspace"));
-        return response.writeHead(303, { location: token.console_url }).end();
-    }
-
     before(async () => {
         mailbox = await Mailbox.start();
-        platform = { server: http.createServer(signIn), signIns: [] };
-        await new Promise((resolve) => platform.server.listen(0, "127.0.0.1", resolve));
-        service = await Service.serve({
+        platform = await Platform.start((workspace, body) => service.api("POST", `/v1/workspaces/${workspace}/tokens`, body));
+        service = await serveWithArchive({
             RECADERO_RETRY_DELAYS: "100ms,100ms,100ms",
             RECADERO_SMTP_URL: mailbox.url,
             RECADERO_MAIL_FROM: "webhooks@platform.example",
-            RECADERO_CONSOLE_SIGN_IN_URL: `http://127.0.0.1:${platform.server.address().port}/sign-in`,
+            RECADERO_CONSOLE_SIGN_IN_URL: platform.signInUrl,
         });
     });
     after(async () => {
         await service?.stop();
         await mailbox?.stop();
-        platform?.server.closeAllConnections();
-        platform?.server.close();
+        await platform?.stop();
     });
 
     for (const { id, name, language, words, how, options } of CUSTOMERS) describe(how, { concurrency: false }, () => {
@@ -100,6 +90,7 @@ module.exports = (shared) => describe("an outage", { concurrency: false }, () =>
         before(async () => {
             receiver = await Receiver.start();
             await service.putWorkspace(id, { name, locale: language, notify: [address] });
+            platform.users.set(address, { password: PASSWORD, workspace: id });
             user = await User.create(shared.browser, service, options);
         });
         after(async () => {
@@ -125,7 +116,7 @@ module.exports = (shared) => describe("an outage", { concurrency: false }, () =>
             await checkPage("new");
         });
 
-        it("the receiver fails, and the e-mail's button leads to the webhook without a session", async () => {
+        it("the receiver fails, and the e-mail's button leads through the platform's sign-in page to the webhook", async () => {
             Object.assign(receiver, { status: 500, responseBody: ERROR_TEXT });
             await service.amqp(async (channel) => {
                 for (const event_id of eventIds) {
@@ -145,8 +136,17 @@ module.exports = (shared) => describe("an outage", { concurrency: false }, () =>
             await user.screenshot(`story-${id}-mail`);
             mailText = await user.page.locator("body").innerText();
             await user.page.locator(`a[href*="${endpointPath}"]`).first().click();
-            await user.page.waitForURL(`${service.url}${endpointPath}*`);
-            assert.equal(platform.signIns.at(-1), id, "the platform has signed the user in");
+            await user.page.getByRole("heading", { name: "Sign in to the platform" }).waitFor();
+            const query = Object.fromEntries(new URL(user.page.url()).searchParams);
+            assert.deepEqual(query, { workspace: id, page: endpointPath });
+            const sessions = (await user.context.cookies()).filter((cookie) => cookie.name.includes("session"));
+            assert.deepEqual(sessions, [], "the link alone grants no access");
+            await user.page.getByLabel("Address").fill(address);
+            await user.page.getByLabel("Password").fill(PASSWORD);
+            await user.page.getByRole("button", { name: "Continue" }).click();
+            await user.page.waitForURL(`${service.url}${endpointPath}`);
+            const [entry] = (await service.api("GET", `/v1/audit?workspace=${id}&action=signed_in`)).data;
+            assert.equal(entry.actor.token, address, "the platform has signed the user in");
             user.recordProblems();
         });
 
