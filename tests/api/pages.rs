@@ -8,6 +8,7 @@ mod general_wording;
 pub mod lists;
 mod notices;
 pub mod outage;
+mod outdated;
 mod platform;
 mod repair;
 mod results;
@@ -254,15 +255,16 @@ async fn a_repeated_form_rotates_the_secret_once(kind: StoreKind) {
             .contains("X-Webhook-Signature: until the switch, requests are signed with the previous secret"),
         "{confirmation:?}"
     );
-    let version = between(&confirmation.text, "name=\"version\" value=\"", "\"").to_owned();
-    let fields = [("version", version.as_str()), ("overlap_hours", "72")];
+    let newest = between(&confirmation.text, "name=\"newest\" value=\"", "\"").to_owned();
+    let fields = [("newest", newest.as_str()), ("overlap_hours", "72")];
     let rotated = browser.send_and_follow(&page, &format!("{console_path}/rotate-secret"), &fields).await;
     assert!(rotated.status == 200 && rotated.text.contains("whsec_"), "{rotated:?}");
-    let again = browser.send(&page, &format!("{console_path}/rotate-secret"), &[("version", &version)]).await;
+    let again = browser.send_and_follow(&page, &format!("{console_path}/rotate-secret"), &fields).await;
     assert!(
-        again.status == 412 && !again.text.contains("whsec_"),
+        again.text.contains("it was not rotated again") && again.text.contains("both secrets until"),
         "a repeated form does not rotate the secret again: {again:?}"
     );
+    assert!(!again.text.contains(between(&rotated.text, "id=\"secret\">", "<")), "{again:?}");
 }
 
 async fn a_rotation_shows_its_end_and_can_be_finished_early(kind: StoreKind) {
@@ -271,8 +273,8 @@ async fn a_rotation_shows_its_end_and_can_be_finished_early(kind: StoreKind) {
     let console_path = endpoint.replace("/v1", "/console");
     let mut browser = Browser::of(&service, "acme", false).await;
     let confirmation = browser.get(&format!("{console_path}/rotate-secret")).await;
-    let version = between(&confirmation.text, "name=\"version\" value=\"", "\"").to_owned();
-    let fields = [("version", version.as_str()), ("overlap_hours", "72")];
+    let newest = between(&confirmation.text, "name=\"newest\" value=\"", "\"").to_owned();
+    let fields = [("newest", newest.as_str()), ("overlap_hours", "72")];
     let rotated = browser.send_and_follow(&confirmation, &format!("{console_path}/rotate-secret"), &fields).await;
 
     let until = "<time datetime=\"2026-01-04T00:00:00.000Z\">2026-01-04 00:00:00 UTC</time></dd>";
@@ -286,13 +288,14 @@ async fn a_rotation_shows_its_end_and_can_be_finished_early(kind: StoreKind) {
     let reader = Browser::of(&service, "acme", true).await.get(&signing).await.text;
     assert!(reader.contains("both secrets until") && !reader.contains("Finish rotation"), "{reader}");
     let finish = format!("{console_path}/rotate-secret/finish");
-    let stale = browser.send(&shown, &finish, &[("version", &version)]).await;
-    assert_eq!(stale.status, 412, "the secret was rotated since: {stale:?}");
-    let version = between(&shown.text, "name=\"version\" value=\"", "\"").to_owned();
-    for _ in 0..2 {
-        assert_eq!(location(&browser.send(&shown, &finish, &[("version", &version)]).await), signing);
+    let stale = browser.send_and_follow(&shown, &finish, &[("newest", &newest)]).await.text;
+    assert!(stale.contains("was not finished") && stale.contains("Finish rotation"), "rotated since: {stale}");
+    service.patch(&endpoint, r#"{"description": "This change does not concern the rotation"}"#).await;
+    let newest = between(&shown.text, "name=\"newest\" value=\"", "\"").to_owned();
+    for message in ["Rotation finished. Only the new secret signs.", "The rotation has already ended."] {
+        assert_eq!(location(&browser.send(&shown, &finish, &[("newest", &newest)]).await), signing);
         let response = browser.get(&signing).await.text;
-        assert!(response.contains("Rotation finished. Only the new secret signs."), "also if sent twice: {response}");
+        assert!(response.contains(message), "{response}");
         assert!(!response.contains("Finish rotation"), "{response}");
     }
 }

@@ -16,11 +16,11 @@ const ROUND_TRIP_MS = 1000;
 const WORDS = {
     en: {
         behind: "Behind", link: "Speed up deliveries", lanes: "16 at a time", parallel: "Send in parallel",
-        fewer: "Choose events", time: "Sending them takes about",
+        fewer: "Choose events", time: "Sending them takes about", undo: "Send fewer at a time",
     },
     es: {
         behind: "Atrasado", link: "Acelerar las entregas", lanes: "16 a la vez", parallel: "Enviar en paralelo",
-        fewer: "Elegir los eventos", time: "Enviarlos llevará",
+        fewer: "Elegir los eventos", time: "Enviarlos llevará", undo: "Enviar menos a la vez",
     },
 };
 
@@ -65,6 +65,9 @@ module.exports = (shared) => describe("behind", { concurrency: 2 }, () => {
             await user.checkPage(`behind-server-remedies-${language}`);
             await page.getByRole("button", { name: words.parallel }).click();
             await until("the new lanes", async () => (await service.api("GET", server)).lanes === 16);
+            await page.getByRole("link", { name: words.undo }).click();
+            await page.getByRole("button", { name: words.undo }).click();
+            await until("the lanes to be taken back", async () => (await service.api("GET", server)).lanes === 1);
 
             await user.open(chat.replace("/v1", "/console"));
             await user.checkPage(`behind-channel-${language}`);

@@ -10,7 +10,8 @@ const { launch } = require("./rig/browser");
 const { stopAll } = require("./rig/process");
 
 const FILES = process.env.RECADERO_TEST_CONSOLE_FILES?.split(",") ?? [
-    "story", "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview",
+    "story", "outdated/tabs", "security/customer_view",
+    "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview",
     "batches", "history", "general", "support", "catalogue", "host_page", "layout", "orders", "event_states",
     "backlog", "behind", "repair", "advice", "chat", "results", "lists", "notices/addresses", "security/secrets",
 ];

@@ -195,7 +195,8 @@ pub async fn delete(
 /// waiting events are delivered in order. The response has `restored`, `left` and `gone`. If the request fails, the endpoint
 /// stays disabled and nothing is lost: repeat it.
 ///
-/// With `deliver`, the dropped events stay in the dropped list. With `discard`, the waiting ones are dropped too.
+/// With `deliver`, the dropped events stay in the dropped list. With `discard`, the waiting ones are dropped too. If the
+/// endpoint is enabled already, nothing is discarded, and `warnings` says so.
 ///
 /// If the endpoint is disabled with the reason `unverified`, its receiver gets the event
 /// `endpoint.verification` first, and must return its `challenge`.
@@ -259,6 +260,9 @@ pub async fn enable(
     }
     if backlog == Backlog::All {
         view.body.add_restoration(enabled);
+    }
+    if backlog == Backlog::Discard && enabled.was_enabled {
+        view.body.warn_of_kept_backlog();
     }
     Ok((if enabled.is_pending { StatusCode::ACCEPTED } else { StatusCode::OK }, view))
 }

@@ -9,6 +9,7 @@ pub(crate) mod home;
 pub(crate) mod language;
 pub(crate) mod look;
 pub(crate) mod middleware;
+pub(crate) mod outdated;
 pub(crate) mod page;
 pub(crate) mod problem;
 pub(crate) mod request_context;

@@ -18,7 +18,8 @@
 //!   types, their groups are folded, a field filters them, and one checkbox subscribes to a whole group.
 //! - A form that succeeds redirects to a page that shows its result, so *Back* and *Reload* send nothing again. If it
 //!   sends events, that page is the webhook's overview, which refreshes.
-//! - A part of a page does not refresh while someone uses it.
+//! - A part of a page does not refresh while someone uses it. If it cannot refresh, the page says that it is out of date.
+//! - A form whose choice does not apply any more changes nothing, and says so (`layout::outdated`).
 //! - Before an action runs, the page says how many events it affects.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]

@@ -18,6 +18,7 @@ use crate::console::layout::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms};
 use crate::console::lists::Lists;
 use crate::console::mistakes::Mistakes;
 use crate::console::notices::Notices;
+use crate::console::outdated::Outdated;
 use crate::console::overview::{Figures, Overview, Repair};
 use crate::console::pace::{Delay, Rate};
 use crate::console::platform::{Attention, Demo, Rejected, Search, Workspaces};
@@ -51,6 +52,7 @@ texts! {
         lists: Lists,
         shell: Shell,
         error_page: ErrorPage,
+        outdated: Outdated,
         sign_in: SignIn,
         workspaces: Workspaces,
         attention: Attention,

@@ -13,6 +13,7 @@ pub mod layout;
 pub mod lists;
 pub mod mistakes;
 pub mod notices;
+pub mod outdated;
 pub mod overview;
 pub mod pace;
 pub mod platform;

@@ -50,7 +50,7 @@ pub use self::general::Vocabulary;
 pub use self::locale::Locale;
 pub use self::mail::{Mail, Occasion};
 pub use self::problem_reason::ProblemReason;
-use self::words::{count, plan_names};
+use self::words::{NO_PLAN, count, plan_names};
 pub use self::words::{fill, sentence_case, short_duration};
 
 /// A text without values.

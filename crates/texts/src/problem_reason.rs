@@ -124,6 +124,9 @@ pub enum ProblemReason {
     AddressesUnavailable,
     /// The workspace has neither settings nor endpoints.
     WorkspaceNotSetUp,
+    AddressNotFound,
+    /// A channel for notices has no URL.
+    NoticeUrlNotFound,
 
     // Fields
     ControlCharacters,

@@ -43,6 +43,9 @@ pub fn plan_names(plans: &str) -> String {
     plans.split(", ").map(name).collect::<Vec<_>>().join(", ")
 }
 
+/// The default plan of a workspace that was never set up. Sentences do not use it as the name of a plan.
+pub const NO_PLAN: &str = "none";
+
 /// Replaces the names in braces. It reads the sentence once, so braces in a value stay as they are.
 pub fn fill(sentence: &str, values: &[(&str, String)]) -> String {
     let mut parts = sentence.split('{');

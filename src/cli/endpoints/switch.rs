@@ -84,6 +84,9 @@ pub async fn enable(options: Enable) -> anyhow::Result<()> {
 }
 
 fn note_discard(endpoint: &Record, backlog: Option<&str>) {
+    for warning in endpoint.value("warnings").as_array().into_iter().flatten() {
+        eprintln!("warning: {}: {}", endpoint.text("id"), text(warning));
+    }
     if backlog == Some("discard") && endpoint.text("status") == "disabled" {
         eprintln!(
             "the backlog of {} is still being discarded; the endpoint is enabled when that ends",

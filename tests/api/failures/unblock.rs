@@ -70,7 +70,10 @@ async fn a_held_event_is_retried_by_enabling_and_the_refusal_says_so(kind: Store
     let page = format!("{}/events/e1", path.replace("/v1", "/console"));
     let mut browser = Browser::of(&service, "acme", false).await;
     let shown = browser.get(&format!("{page}/skip")).await;
-    assert_shows(&browser.send(&shown, &format!("{page}/retry"), &[]).await.text, &["Enable it to send this event."]);
+    assert_shows(
+        &browser.send_and_follow(&shown, &format!("{page}/retry"), &[]).await.text,
+        &["Enable it to send this event."],
+    );
 }
 
 async fn a_refusal_names_the_event_that_is_in_the_way(kind: StoreKind) {

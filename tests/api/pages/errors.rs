@@ -30,8 +30,6 @@ async fn error_pages_are_translated_into_spanish(kind: StoreKind) {
     let mut reader = Browser::of(&service, "acme", true).await;
     let reader_page = reader.get(WEBHOOKS).await;
     let page = browser.get(&format!("{console_path}/rotate-secret")).await;
-    let version = page.text.split("name=\"version\" value=\"").nth(1).unwrap().split('"').next().unwrap();
-    browser.send(&page, &format!("{console_path}/rotate-secret"), &[("version", version)]).await;
     browser.headers = SPANISH.to_owned();
     reader.headers = SPANISH.to_owned();
     let mut responses = Vec::new();
@@ -53,7 +51,6 @@ async fn error_pages_are_translated_into_spanish(kind: StoreKind) {
     visitor.headers = SPANISH.to_owned();
     responses.push((visitor.get("/console/enter?code=x").await, 401, "Este enlace ha caducado o ya se ha utilizado."));
     for (path, fields, status, words) in [
-        ("rotate-secret", vec![("version", version)], 412, "Otra persona ha modificado este webhook."),
         ("test", vec![("event_type", "no.such")], 422, "No hay ningún evento de muestra del tipo no.such."),
         ("events/waiting/resend", vec![], 409, "Este evento ya está en cola."),
         ("events/none/resend", vec![], 409, "su cuerpo ya no se conserva"),
@@ -202,11 +199,11 @@ async fn the_language_switch_returns_to_the_page_of_a_refused_form(kind: StoreKi
     let page = browser.get(&endpoint).await;
     for (referer, back) in [
         (format!("Referer: https://hooks.example{endpoint}?still=1\r\n"), format!("{endpoint}?still=1")),
-        (String::new(), format!("{endpoint}/rotate-secret")),
+        (String::new(), format!("{endpoint}/speed-up")),
     ] {
         browser.headers = referer;
-        let refused = browser.send(&page, &format!("{endpoint}/rotate-secret"), &[("version", "7")]).await;
-        assert_eq!(refused.status, 412, "{refused:?}");
+        let refused = browser.send(&page, &format!("{endpoint}/speed-up"), &[("lanes", "many")]).await;
+        assert_eq!(refused.status, 422, "{refused:?}");
         assert!(refused.text.contains(&format!("name=\"back\" value=\"{back}\"")), "{back}: {refused:?}");
     }
 }

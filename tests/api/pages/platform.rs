@@ -17,6 +17,8 @@ promises!(
     webhooks_that_need_attention_are_counted_and_filtered,
     administrators_see_whether_notices_were_sent,
     administrators_can_view_a_workspace_as_its_customer,
+    staff_view_a_workspace_as_its_customer_within_their_own_scopes,
+    a_workspace_that_was_never_set_up_has_no_plan,
     pages_escape_bidirectional_control_characters,
 );
 
@@ -140,7 +142,7 @@ async fn administrators_can_view_a_workspace_as_its_customer(kind: StoreKind) {
     assert_eq!(location(&started), webhooks);
 
     let page = admin.get(webhooks).await;
-    assert!(page.text.contains("You see this workspace as the customer does"), "{page:?}");
+    assert!(page.text.contains("You see acme as the customer does"), "{page:?}");
     for hidden in ["Add webhook", "View as customer", "/console/trouble"] {
         assert!(!page.text.contains(hidden), "{hidden}: {page:?}");
     }
@@ -156,6 +158,57 @@ async fn administrators_can_view_a_workspace_as_its_customer(kind: StoreKind) {
     customer.post("/console/view", &[("workspace", "other"), ("as", "customer")]).await;
     assert_eq!(customer.get("/console/workspaces/other").await.status, 403);
     assert_eq!(customer.get(webhooks).await.status, 200);
+}
+
+async fn staff_view_a_workspace_as_its_customer_within_their_own_scopes(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let endpoint = service.endpoint().await;
+    service.patch(&endpoint, r#"{"url": "https://r.example/key-in-path"}"#).await;
+    service.append_body(&endpoint, "e1", r#"{"text": "private words"}"#).await;
+    let endpoint = endpoint.replace("/v1", "/console");
+    let webhooks = "/console/workspaces/acme";
+    for (scopes, sees_payloads) in [
+        (json!(["endpoints:read"]), false),
+        (json!(["endpoints:write"]), false),
+        (json!(["endpoints:read", "payloads:read"]), true),
+        (json!(["endpoints:write", "payloads:read"]), true),
+    ] {
+        let created = service.post("/v1/staff-tokens", &json!({"name": "Ana", "scopes": scopes}).to_string()).await;
+        let mut staff = Browser::new(&service);
+        staff.post("/console/sign-in", &[("token", created.body["token"].as_str().unwrap())]).await;
+        assert!(staff.get(webhooks).await.text.contains("View as customer"), "{scopes}");
+        staff.post("/console/view", &[("workspace", "acme"), ("as", "customer")]).await;
+
+        let page = staff.get(&format!("{endpoint}/events/e1")).await;
+        assert!(page.text.contains("You see acme as the customer does"), "{scopes}: {page:?}");
+        assert_eq!(page.text.contains("private words"), sees_payloads, "{scopes}");
+        assert_eq!(page.text.contains("you see no bodies"), !sees_payloads, "{scopes}");
+        let body = staff.get(&format!("{endpoint}/events/e1/body")).await;
+        assert_eq!(body.status, if sees_payloads { 200 } else { 403 }, "{scopes}");
+        assert!(!staff.get(&endpoint).await.text.contains("key-in-path"), "{scopes}");
+        assert_eq!(staff.send(&page, &format!("{endpoint}/disable"), &[]).await.status, 403, "{scopes}");
+        assert_eq!(staff.get(WORKSPACES).await.status, 403, "{scopes}");
+        staff.post("/console/view", &[("workspace", "acme")]).await;
+        assert_eq!(staff.get(WORKSPACES).await.status, 200, "{scopes}");
+    }
+    let entry = &service.get("/v1/audit?workspace=acme&limit=1").await.body["data"][0];
+    assert_eq!((&entry["action"], &entry["actor"]["token"]), (&json!("payload_read"), &json!("Ana")));
+}
+
+async fn a_workspace_that_was_never_set_up_has_no_plan(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let mut admin = Browser::new(&service);
+    admin.post("/console/sign-in", &[("token", TOKEN)]).await;
+    let mut customer = Browser::of(&service, "typo", false).await;
+    for (page, words) in [
+        (admin.get("/console/workspaces/typo").await, "No workspace with this ID has settings or webhooks."),
+        (customer.get("/console/workspaces/typo").await, "This workspace has no plan."),
+        (customer.get("/console/workspaces/typo/endpoints/new").await, "This workspace has no plan."),
+        (customer.get("/console/workspaces/typo?lang=es").await, "no tiene ningún plan."),
+    ] {
+        assert!(page.text.contains(words), "{words}: {page:?}");
+        assert!(!page.text.contains("none plan") && !page.text.contains("plan none"), "{page:?}");
+    }
 }
 
 async fn pages_escape_bidirectional_control_characters(kind: StoreKind) {

@@ -22,10 +22,10 @@ async fn a_secret_is_shown_once_and_only_in_the_session_that_has_asked(kind: Sto
     let (path, mut browser) = with_webhook(&service).await;
     let mut colleague = Browser::of(&service, "acme", false).await;
     let question = browser.get(&format!("{path}/rotate-secret")).await;
-    let version = question.text.split("name=\"version\" value=\"").nth(1).unwrap().split('"').next().unwrap();
+    let newest = question.text.split("name=\"newest\" value=\"").nth(1).unwrap().split('"').next().unwrap();
     for (action, fields) in [
         (format!("{path}/reveal-secret"), vec![]),
-        (format!("{path}/rotate-secret"), vec![("version", version)]),
+        (format!("{path}/rotate-secret"), vec![("newest", newest)]),
         (format!("{WEBHOOKS}/notices/webhook"), vec![("url", "https://a.example/")]),
     ] {
         let sent = browser.send(&question, &action, &fields).await;

@@ -15,11 +15,11 @@ const { TOP } = require("../rig/process");
 const SOURCE = path.join(TOP, "crates/console/src");
 const ACME = "/console/workspaces/acme";
 /** The ends of the routes that give a redirect, a file or a part of a page. */
-const NOT_PAGES = ["/", "/console", "/accent.css", "/assets/{name}", "/body", "/live", "/attempts/new", "/progress", "/options"];
+const NOT_PAGES = ["/", "/console", "/accent.css", "/assets/{name}", "/body", "/live", "/head", "/attempts/new", "/progress", "/options"];
 /** The ends of the routes that `otherPages` takes. */
 const TAKEN_OTHERWISE = ["/demo", "/created", "/enter", "/replay", "/secret"];
 /** The ends of the routes for a webhook that is behind, which the scene lacks. behind.js takes their pictures. */
-const NOT_IN_SCENE = ["/speed-up"];
+const NOT_IN_SCENE = ["/speed-up", "/slow-down"];
 
 function getRoutes() {
     const files = fs.readdirSync(SOURCE, { recursive: true }).filter((file) => file.endsWith(".rs"));

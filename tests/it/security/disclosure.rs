@@ -99,6 +99,13 @@ fn administrator(name: &str, rights: &'static [Right]) -> Viewer {
     Viewer { name: name.to_owned(), rights, token: ADMIN_TOKEN.to_owned(), console_url: None, seen: Vec::new() }
 }
 
+async fn staff_in_customer_view(site: &Site, scopes: Value, rights: &'static [Right]) -> Viewer {
+    let created = site.service.call("POST", "/v1/staff-tokens", json!({"name": "n", "scopes": scopes})).await;
+    let token = created["token"].as_str().unwrap().to_owned();
+    let name = format!("staff with {scopes} in the customer's view");
+    Viewer { name, rights, token, console_url: None, seen: Vec::new() }
+}
+
 async fn command(site: &Site, token: &str, line: &str) -> (String, String) {
     let url = site.service.process.http();
     let arguments: Vec<_> = line.split(' ').collect();
@@ -154,10 +161,17 @@ fn differences_from_table(site: &Site, viewer: &Viewer) -> Vec<String> {
 async fn a_secret_or_a_payload_is_shown_only_to_those_who_may_see_it() {
     let mut site = Site::start().await;
     let mut viewers = viewers(&site).await;
-    let mut customer_view = administrator("an administrator in the customer's view", &[Payloads]);
+    let mut customer_views = [
+        administrator("an administrator in the customer's view", &[Payloads]),
+        staff_in_customer_view(&site, json!(["endpoints:read"]), &[]).await,
+        staff_in_customer_view(&site, json!(["endpoints:write"]), &[]).await,
+        staff_in_customer_view(&site, json!(["endpoints:write", "payloads:read"]), &[Payloads]).await,
+    ];
 
     let paths = pages::all(&site).await;
-    pages::read_as_customer(&site, &mut customer_view, &paths).await;
+    for viewer in &mut customer_views {
+        pages::read_as_customer(&site, viewer, &paths).await;
+    }
     for viewer in &mut viewers {
         pages::read(&site, viewer, &paths).await;
         run_commands(&site, viewer).await;
@@ -167,7 +181,7 @@ async fn a_secret_or_a_payload_is_shown_only_to_those_who_may_see_it() {
     routes::use_all(&site, &mut viewers).await;
     let sent_out = site.sent_out().await;
 
-    viewers.push(customer_view);
+    viewers.extend(customer_views);
     let mut differences: Vec<_> = viewers.iter().flat_map(|viewer| differences_from_table(&site, viewer)).collect();
     differences.extend(secrets_in(&site, &sent_out).iter().map(|(secret, place)| format!("{place} has {secret:?}")));
     for (secret, needs) in TABLE {

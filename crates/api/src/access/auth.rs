@@ -172,7 +172,7 @@ pub enum Proof<'a> {
 }
 
 impl<'a> Proof<'a> {
-    /// Whose access the request has. An administrator who sees the console as a customer has the customer's.
+    /// Whose access the request has. Whoever views a workspace as its customer has only that of the view.
     pub(crate) fn access(self) -> &'a Caller {
         match self {
             Self::Token(caller) => caller,

@@ -59,7 +59,7 @@ const CONCURRENT_DELETIONS: usize = 16;
 pub struct Session {
     /// Who has signed in.
     pub caller: Caller,
-    /// The workspace's users, while an administrator sees the pages as they do.
+    /// The workspace's users, while an administrator or one of the staff sees the pages as they do.
     pub customer: Option<Caller>,
     /// When it ends at the latest, in Unix seconds.
     pub until_s: u64,

@@ -143,7 +143,7 @@ pub struct EndpointView {
     #[schema(nullable = false)]
     pub(super) verification_error: Option<String>,
     /// What was saved but is probably a mistake, such as a condition on a path that events are not known to have. It is
-    /// only returned when the endpoint is created or updated, and only if there is a warning.
+    /// only returned when the endpoint is created, updated or enabled, and only if there is a warning.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     warnings: Vec<String>,
@@ -286,6 +286,11 @@ impl EndpointView {
     /// Adds what became of the dropped events when the endpoint was enabled.
     pub(super) fn add_restoration(&mut self, enabled: Enabled) {
         (self.restored, self.left, self.gone) = (Some(enabled.restored), Some(enabled.left), Some(enabled.gone));
+    }
+
+    /// Tells whoever has asked for a discard that there was none.
+    pub(super) fn warn_of_kept_backlog(&mut self) {
+        self.warnings.push("the endpoint was enabled already, so this request has discarded nothing".to_owned());
     }
 
     /// Adds how many events a handover has removed.

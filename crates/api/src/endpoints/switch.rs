@@ -39,6 +39,8 @@ pub struct Enabled {
     pub gone: u64,
     /// Whether a discard is still running. The endpoint is enabled when it ends.
     pub is_pending: bool,
+    /// Whether the endpoint was enabled already, so that the choice of a backlog had no effect.
+    pub was_enabled: bool,
 }
 
 impl Service {
@@ -60,7 +62,7 @@ impl Service {
         if before.disabled.is_none() {
             // If the quota has disabled it since, that stands: the caller does not know of it, and has restored nothing.
             audit::describe_void();
-            return Ok(enabled);
+            return Ok(Enabled { was_enabled: true, ..enabled });
         }
         if backlog == Backlog::All && self.discard(workspace, &before).await?.is_some() {
             let detail = "the backlog of this endpoint is being discarded, so nothing can be restored; when that has ended, \
@@ -86,6 +88,7 @@ impl Service {
             self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
         } else if enabled.discarded == 0 && enabled.restored == 0 {
             audit::describe_void();
+            enabled.was_enabled = !is_pending;
         }
         self.report_dropped(workspace, endpoint, DropReason::Discarded, enabled.discarded);
         Ok(enabled)
@@ -188,26 +191,27 @@ impl Service {
         Ok(restorable.min(events_max.saturating_sub(found.backlog_events)))
     }
 
-    /// Disables an endpoint by hand.
-    pub async fn disable_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<(), Problem> {
+    /// Disables an endpoint by hand. Returns whether that has changed anything.
+    pub async fn disable_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool, Problem> {
         let before = self.endpoint(workspace, endpoint).await?;
         match before.disabled {
             None => self.limit_change_rate(workspace)?,
             Some(disabled) if disabled.reason == DisableReason::Unverified => {
                 audit::describe_void();
-                return Ok(());
+                return Ok(false);
             }
             // It no longer recovers automatically, and stays disabled after a discard.
             Some(_) => {}
         }
-        match self.store.disable(workspace, endpoint).await?.ok_or_else(Problem::no_endpoint)? {
+        let change = self.store.disable(workspace, endpoint).await?.ok_or_else(Problem::no_endpoint)?;
+        match change {
             StatusChange::Nothing => audit::describe_void(),
             StatusChange::Status => {
                 self.telemetry.emit(&TelemetryEvent::Disabled { workspace, endpoint, reason: DisableReason::Manual });
             }
             StatusChange::Reason => {}
         }
-        Ok(())
+        Ok(change != StatusChange::Nothing)
     }
 
     /// Deletes an endpoint. Returns how many events were dropped with it.

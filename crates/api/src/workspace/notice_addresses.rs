@@ -227,7 +227,7 @@ impl Service {
             let after: Vec<_> = before.iter().filter(|added| added.id != id).cloned().collect();
             if after.len() == before.len() {
                 let problem = Problem::new(Code::NotFound, "this workspace has no address with this id");
-                return Err(problem.with_reason(ProblemReason::PageNotFound));
+                return Err(problem.with_reason(ProblemReason::AddressNotFound));
             }
             if self
                 .store_addresses(workspace, AddressChange { before: &before, after: &after, to_confirm: None })

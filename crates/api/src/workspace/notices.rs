@@ -171,18 +171,23 @@ impl Service {
     ) -> Result<NoticeUrlView, Problem> {
         let target = NoticeUrl { url: fields::url(&self.guard, url)?, secret: new_secret() };
         if !self.store.put_notice_url(workspace, channel, Some(&target)).await? {
-            return Err(crate::workspace::workspaces::no_workspace());
+            return Err(crate::workspace::workspaces::no_workspace().with_reason(ProblemReason::WorkspaceNotSetUp));
         }
         describe_change();
         let secret = (channel == Channel::Webhook).then(|| target.secret.clone());
         Ok(NoticeUrlView { secret, ..NoticeUrlView::new(channel, &target) })
     }
 
-    /// Removes the URL of a channel, if it has one.
-    pub async fn remove_notice_url(&self, workspace: &WorkspaceId, channel: Channel) -> Result<(), Problem> {
+    /// Removes the URL of a channel, and returns whether it had one.
+    pub async fn remove_notice_url(&self, workspace: &WorkspaceId, channel: Channel) -> Result<bool, Problem> {
+        let had_url = self.store.notice_urls(workspace).await?.contains_key(&channel);
         self.store.put_notice_url(workspace, channel, None).await?;
-        describe_change();
-        Ok(())
+        if had_url {
+            describe_change();
+        } else {
+            crate::audit::describe_void();
+        }
+        Ok(had_url)
     }
 
     /// Sends a test notice to the URL of a channel, and returns the HTTP status.
@@ -194,7 +199,7 @@ impl Service {
         let urls = self.store.notice_urls(workspace).await?;
         let no_url = || {
             Problem::new(Code::NotFound, "this channel has no URL; set it with PUT")
-                .with_reason(ProblemReason::PageNotFound)
+                .with_reason(ProblemReason::NoticeUrlNotFound)
         };
         let target = urls.get(&channel).ok_or_else(no_url)?;
         let _permit = self.test_permit(workspace)?;

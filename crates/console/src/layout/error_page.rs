@@ -2,7 +2,7 @@
 
 use askama::Template;
 use axum::response::Response;
-use recadero_api::{Code, Problem};
+use recadero_api::{Code, Problem, ProblemReason};
 
 use super::page::{Page, show_as};
 use super::problem::{Explanation, explain};
@@ -27,8 +27,15 @@ pub fn page(context: &RequestContext, problem: &Problem) -> Response {
         Code::StoreUnavailable | Code::BrokerUnavailable | Code::Overloaded | Code::TimedOut => {
             texts.error_page.unavailable
         }
+        Code::Conflict => texts.error_page.conflict,
         _ => texts.error_page.other,
     };
-    let explanation = explain(texts, problem);
+    let mut explanation = explain(texts, problem);
+    // Usually another tab has switched the workspace.
+    if problem.reason() == Some(&ProblemReason::NoWorkspaceAccess)
+        && let Some(workspace) = context.session.as_ref().and_then(|session| session.caller.workspace())
+    {
+        explanation.text = format!("{} {}", explanation.text, (texts.sign_in.signed_in_to)(workspace.as_str()));
+    }
     show_as(problem.status(), &ErrorPage { page, texts, title, explanation })
 }

@@ -39,6 +39,8 @@ pub struct WorkspaceName {
     pub retention: Retention,
     /// Whether the plan includes webhooks.
     pub has_webhooks: bool,
+    /// Whether the platform has given it settings.
+    pub is_set: bool,
 }
 
 pub struct Breadcrumb {
@@ -70,12 +72,13 @@ impl Page {
 
     /// The page as one of a workspace.
     pub async fn in_workspace(mut self, service: &Service, id: &WorkspaceId) -> Result<Self, Problem> {
-        let WorkspaceState { record, is_entitled, .. } = service.workspace(id).await?;
+        let WorkspaceState { record, is_entitled, is_set } = service.workspace(id).await?;
         self.workspace = Some(WorkspaceName {
             name: if record.name.is_empty() { id.to_string() } else { record.name },
             plan: record.plan,
             retention: record.retention,
             has_webhooks: is_entitled,
+            is_set,
             id: id.clone(),
         });
         Ok(self)
@@ -162,7 +165,7 @@ impl Page {
         self.context.session.as_ref()?.access().token_name()
     }
 
-    /// The workspace that an administrator sees as its users do.
+    /// The workspace that an administrator or one of the staff sees as its users do.
     pub fn viewed_workspace(&self) -> Option<&WorkspaceId> {
         self.context.session.as_ref()?.customer.as_ref()?.workspace()
     }

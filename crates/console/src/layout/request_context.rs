@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use cookie::{Cookie, SameSite};
 use recadero_api::console::console_session::{Credential, NewSession, Session};
 use recadero_api::serve::ForwardedHttps;
-use recadero_api::{Caller, ConsoleOptions, Problem, Service};
+use recadero_api::{ConsoleOptions, Problem, Service};
 use recadero_core::parsing::input::typed;
 use recadero_core::settings::policy::MailServer;
 use recadero_texts::Locale;
@@ -131,9 +131,7 @@ impl RequestContext {
             self.session = Session::find(service, &cookie).await?;
         }
         let view = self.cookie(headers, customer_view::COOKIE);
-        if let (Some(session), Some(view)) = (&mut self.session, view)
-            && session.caller == Caller::Admin
-        {
+        if let (Some(session), Some(view)) = (&mut self.session, view) {
             session.customer = customer_view::from_cookie(session, &view);
         }
         if let (None, Some(demo)) = (&self.session, &service.demo)

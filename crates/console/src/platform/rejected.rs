@@ -11,7 +11,7 @@ use axum::routing::{get, post};
 use recadero_api::access::auth::Admin;
 use recadero_api::intake::rejected::RejectedView;
 use recadero_api::request::page::{Params, encode_cursor};
-use recadero_api::{Code, Problem, ProblemReason, Service};
+use recadero_api::{Problem, ProblemReason, Service};
 use recadero_core::events::event::RejectReason;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::messaging::rejects::LIST_MAX;
@@ -19,8 +19,8 @@ use recadero_core::messaging::rejects::LIST_MAX;
 use super::workspace_link::WorkspaceLink;
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
+use crate::layout::outdated;
 use crate::layout::page::{Breadcrumb, Page, show};
-use crate::layout::problem;
 use crate::texts::Texts;
 use crate::widgets::list_page::PageLinks;
 
@@ -81,7 +81,8 @@ async fn replay(
     let id = Some(form.get("id")).filter(|id| !id.is_empty());
     let done = service.replay(id).await?;
     if id.is_some() && done.is_empty() {
-        return Err(problem::new(Code::NotFound, ProblemReason::RejectedEventNotFound));
+        let why = (page.texts.problems.problem)(&ProblemReason::RejectedEventNotFound);
+        return Ok(outdated::redirect(&page, "/rejected", why));
     }
     let texts = &page.texts.rejected;
     let mut sentences = vec![(texts.replayed)(done.replayed, done.left)];

@@ -9,10 +9,11 @@ use axum::{Extension, Router};
 use recadero_api::endpoints::update::Patch;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::{Caller, Code, Problem, ProblemReason, Service, audit};
+use recadero_api::{Caller, Code, Problem, ProblemReason, Service};
 
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
+use crate::layout::outdated::{self, is_outdated};
 use crate::layout::page::Page;
 use crate::layout::problem;
 use crate::webhooks::questions::endpoint_path;
@@ -32,12 +33,15 @@ async fn accept(
     let current = config.success_under(&service.policy);
     let status = form.get("status").parse().unwrap_or(0);
     if current.accepts(status) {
-        audit::describe_void();
-    } else {
-        let rule = current.with(status).ok_or_else(invalid_statuses)?;
-        let patch = Patch { success: Some(Some(rule)), ..Patch::default() };
-        service.update_endpoint(&caller, &at.workspace, &at.endpoint, &IfMatch::version(config.version), patch).await?;
+        return Ok(outdated::redirect(&page, &endpoint_path(&at), (page.texts.outdated.already_accepted)(status)));
     }
+    // The status may be that of another URL.
+    if is_outdated(&form, "version", config.version) {
+        return Ok(outdated::redirect(&page, &endpoint_path(&at), page.texts.outdated.settings_changed));
+    }
+    let rule = current.with(status).ok_or_else(invalid_statuses)?;
+    let patch = Patch { success: Some(Some(rule)), ..Patch::default() };
+    service.update_endpoint(&caller, &at.workspace, &at.endpoint, &IfMatch::version(config.version), patch).await?;
     Ok(Flash::success((page.texts.repair.accepted)(status)).redirect(&page, &endpoint_path(&at)))
 }
 

@@ -4,7 +4,7 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::Service;
 use recadero_core::ids::WorkspaceId;
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Config, Endpoint};
 
 use crate::layout::page::Page;
 use crate::texts::Texts;
@@ -18,7 +18,8 @@ pub struct Overlap {
     endpoint_path: String,
     csrf: String,
     may_write: bool,
-    version: u64,
+    /// The number of the newest secret.
+    newest: u64,
     /// The number of secrets that sign.
     secrets: usize,
     /// The headers with signatures, and whether each has a signature of each secret.
@@ -46,11 +47,16 @@ impl Overlap {
             endpoint_path: format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id),
             csrf: page.csrf(),
             may_write: page.may_write(),
-            version: endpoint.config.version,
+            newest: newest_secret(&endpoint.config),
             secrets: secrets.signing(now_ms).len(),
             headers,
             oldest_until: Timestamp(secrets.body_signature_until_ms(now_ms)?),
             all_until: Timestamp(secrets.overlap_until_ms(now_ms)?),
         })
     }
+}
+
+/// The number of the newest secret. Forms about a rotation send it, because only another secret outdates them.
+pub fn newest_secret(config: &Config) -> u64 {
+    config.secrets.newest().map_or(0, |secret| secret.number.into())
 }

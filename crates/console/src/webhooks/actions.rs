@@ -19,7 +19,9 @@ use recadero_core::credentials::signing::OVERLAP_HOURS;
 use super::questions::{self, endpoint_path};
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
+use crate::layout::outdated::{self, is_outdated};
 use crate::layout::page::Page;
+use crate::setup::rotation::newest_secret;
 use crate::setup::secret;
 
 /// The parameter which says that the secret is new.
@@ -57,8 +59,11 @@ async fn disable(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    service.disable_endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(Flash::success(page.texts.settings.disabled).redirect(&page, &origin(&at, Some(form.get("from")))))
+    let back = origin(&at, Some(form.get("from")));
+    if !service.disable_endpoint(&at.workspace, &at.endpoint).await? {
+        return Ok(outdated::redirect(&page, &back, page.texts.settings.already_disabled));
+    }
+    Ok(Flash::success(page.texts.settings.disabled).redirect(&page, &back))
 }
 
 async fn ask_rotate(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
@@ -74,8 +79,12 @@ async fn rotate(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    // With the version, a form that is sent twice only rotates once.
-    let version = IfMatch::version(form.get("version").parse().unwrap_or_default());
+    let config = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
+    // A form that is sent twice only rotates once.
+    if is_outdated(&form, "newest", newest_secret(&config)) {
+        return Ok(outdated::redirect(&page, &signing_path(&at), page.texts.outdated.not_rotated));
+    }
+    let version = IfMatch::version(config.version);
     let overlap_hours = form.get("overlap_hours").parse().unwrap_or(OVERLAP_HOURS);
     service.rotate_secret(&at.workspace, &at.endpoint, &version, overlap_hours).await?;
     page.allow_single_view(&service, &secret_path(&at)).await?;
@@ -98,7 +107,7 @@ async fn show_secret(
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     if !page.take_single_view(&service, &secret_path(&at)).await? {
-        return Ok(page.context.redirect(&format!("{}/signatures", endpoint_path(&at))));
+        return Ok(page.context.redirect(&signing_path(&at)));
     }
     let occasion = match params.get(ROTATED) {
         Some(_) => secret::Occasion::SecretRotated,
@@ -111,21 +120,27 @@ fn secret_path(at: &EndpointPath) -> String {
     format!("{}/secret", endpoint_path(at))
 }
 
+fn signing_path(at: &EndpointPath) -> String {
+    format!("{}/signatures", endpoint_path(at))
+}
+
 async fn finish_rotation(
     page: Page,
     at: EndpointPath,
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let secrets = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config.secrets;
-    // If the form is sent twice, the rotation is already finished, and both responses are the same.
-    if secrets.overlap_until_ms(service.now_ms()).is_some() {
-        let version = IfMatch::version(form.get("version").parse().unwrap_or_default());
-        service.finish_secret_rotation(&at.workspace, &at.endpoint, &version).await?;
-    }
+    let config = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config;
     // A repair continues on the overview.
-    let overview = origin(&at, None);
-    let target = if form.get("from") == "repair" { overview } else { format!("{overview}/signatures") };
+    let target = if form.get("from") == "repair" { endpoint_path(&at) } else { signing_path(&at) };
+    // The receiver may not have the secret of a later rotation yet.
+    if is_outdated(&form, "newest", newest_secret(&config)) {
+        return Ok(outdated::redirect(&page, &signing_path(&at), page.texts.outdated.not_finished));
+    }
+    if config.secrets.overlap_until_ms(service.now_ms()).is_none() {
+        return Ok(outdated::redirect(&page, &target, page.texts.outdated.already_finished));
+    }
+    service.finish_secret_rotation(&at.workspace, &at.endpoint, &IfMatch::version(config.version)).await?;
     Ok(Flash::success(page.texts.secret.rotation_finished).redirect(&page, &target))
 }
 

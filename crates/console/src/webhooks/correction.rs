@@ -8,6 +8,7 @@ use recadero_core::report::next_step::NextStep;
 use recadero_core::store::records::Endpoint;
 
 use crate::layout::page::Page;
+use crate::setup::rotation::newest_secret;
 use crate::texts::{Text, Texts};
 
 /// A part of a page. It is empty if the report has neither.
@@ -23,6 +24,8 @@ pub struct Correction {
     check: Text,
     /// The version of the endpoint's settings.
     version: u64,
+    /// The number of its newest secret.
+    newest: u64,
     is_chat: bool,
     names_addresses: bool,
 }
@@ -39,6 +42,7 @@ impl Correction {
             step: if page.may_write() { report.next_step } else { None },
             check: check(page.texts, report),
             version: endpoint.config.version,
+            newest: newest_secret(&endpoint.config),
             is_chat: endpoint.config.format.is_chat(),
             names_addresses: has_addresses && report.receiver.cause().is_some_and(Cause::is_filter),
         }

@@ -35,6 +35,7 @@ use super::questions::{self, endpoint_path, from_field};
 use super::quick_test::{Place, QuickTest};
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
+use crate::layout::outdated::{self, is_outdated};
 use crate::layout::page::Page;
 use crate::layout::problem::explain;
 use crate::texts::Texts;
@@ -51,6 +52,9 @@ const WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// How often the store is asked whether the first attempt has ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The field that tells which disabling the question is about.
+const EPOCH: &str = "epoch";
 
 /// What became of the first event after enabling.
 enum FirstEvent {
@@ -80,7 +84,7 @@ async fn ask(
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let back = origin(&at, params.get("from"));
     if endpoint.disabled.is_none() {
-        return Ok(page.context.redirect(&back));
+        return Ok(outdated::redirect(&page, &back, page.texts.outdated.already_enabled));
     }
     if let Some(discard) = service.discard(&at.workspace, &endpoint).await? {
         return Ok(Flash::warning(DelayNote::of_discard(page.texts, discard).text).redirect(&page, &back));
@@ -104,6 +108,8 @@ async fn ask(
     let test = QuickTest::new(&service, &page, &at, &endpoint, &report, Place::Enable);
     let is_discouraged = test.is_some() && report.next_step.is_some_and(NextStep::is_repair);
     let fails = is_discouraged && report.would_fail();
+    let mut fields = from_field(&at, &back);
+    fields.push((EPOCH, endpoint.enable_epoch.to_string()));
     let question = Question {
         check: arrival_check(page.texts, &report),
         note,
@@ -115,7 +121,7 @@ async fn ask(
         effects,
         legend: texts.legend,
         choices: choices(&service, page.texts, &endpoint, restorable, report.speed),
-        fields: from_field(&at, &back),
+        fields,
         button: page.texts.enable_label(&endpoint).to_owned(),
         action: format!("{}/enable", endpoint_path(&at)),
         cancel: back,
@@ -175,8 +181,11 @@ async fn enable(
     let before = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let back = origin(&at, Some(form.get("from")));
     if let Some(discard) = service.discard(&at.workspace, &before).await? {
-        audit::describe_void();
-        return Ok(Flash::warning(DelayNote::of_discard(page.texts, discard).text).redirect(&page, &back));
+        return Ok(outdated::redirect(&page, &back, DelayNote::of_discard(page.texts, discard).text));
+    }
+    if before.disabled.is_some() && is_outdated(&form, EPOCH, before.enable_epoch) {
+        let question = format!("{}/enable", endpoint_path(&at));
+        return Ok(outdated::redirect(&page, &question, page.texts.outdated.disabled_again));
     }
     let enabled = match service.enable_endpoint(&at.workspace, &at.endpoint, backlog).await {
         Err(problem) if problem.code() == Code::UnverifiedUrl => {
@@ -188,13 +197,15 @@ async fn enable(
     if enabled.is_pending {
         return Ok(Flash::warning(page.texts.enable.still_discarding).redirect(&page, &back));
     }
-    let first = match before.disabled {
-        // The endpoint is enabled even if its log cannot be read.
-        Some(_) => await_first_event(&service, &at, &before).await.unwrap_or(FirstEvent::Pending),
-        None => FirstEvent::None,
-    };
+    if enabled.was_enabled {
+        let texts = &page.texts.outdated;
+        let why = if form.get("backlog").is_empty() { texts.already_enabled } else { texts.backlog_not_chosen };
+        return Ok(outdated::redirect(&page, &endpoint_path(&at), why));
+    }
+    // The endpoint is enabled even if its log cannot be read.
+    let first = await_first_event(&service, &at, &before).await.unwrap_or(FirstEvent::Pending);
     let message = summary(&service, page.texts, page.texts.enable.enabled, &before, &enabled, &first);
-    // The list of webhooks does not refresh, so it would not show the backlog being delivered.
+    // The list of webhooks refreshes too rarely to show the backlog being delivered.
     Ok(message.redirect(&page, &endpoint_path(&at)))
 }
 

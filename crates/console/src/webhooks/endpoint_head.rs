@@ -1,10 +1,13 @@
 //! The head of an endpoint's pages: its name, state and actions, and the tabs.
 //!
 //! Tabs are links, so each has an address and works without scripts. A new page of an endpoint is one more [`Tab`].
+//!
+//! The head shows a state, so it refreshes: on the overview with `live`, and on the other tabs by itself.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::names;
 use recadero_core::report::next_step::NextStep;
 use recadero_core::report::state::StateName;
 use recadero_core::store::records::{Config, Endpoint};
@@ -13,17 +16,20 @@ use crate::layout::page::Page;
 use crate::texts::{Text, Texts};
 use crate::widgets::webhook_name::WebhookName;
 
-/// A page of an endpoint.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Tab {
-    Overview,
-    Attempts,
-    Queue,
-    Dropped,
-    Test,
-    Signing,
-    Settings,
-    Activity,
+names! {
+    /// A page of an endpoint. Its name is its path below the endpoint's.
+    #[derive(Clone, Copy, PartialEq, Eq)]
+    pub enum Tab {
+        Overview = "",
+        Attempts = "/attempts",
+        Queue = "/queue",
+        Dropped = "/dropped",
+        Test = "/test",
+        Signing = "/signatures",
+        Settings = "/settings",
+        Activity = "/activity",
+    }
+    with parse;
 }
 
 impl Tab {
@@ -36,20 +42,6 @@ impl Tab {
             Self::Overview | Self::Test => Self::Overview,
             Self::Attempts | Self::Queue | Self::Dropped => Self::Attempts,
             Self::Settings | Self::Signing | Self::Activity => Self::Settings,
-        }
-    }
-
-    /// The path below the endpoint's.
-    fn path(self) -> &'static str {
-        match self {
-            Self::Overview => "",
-            Self::Attempts => "/attempts",
-            Self::Queue => "/queue",
-            Self::Dropped => "/dropped",
-            Self::Test => "/test",
-            Self::Signing => "/signatures",
-            Self::Settings => "/settings",
-            Self::Activity => "/activity",
         }
     }
 
@@ -78,8 +70,10 @@ pub struct EndpointHead {
     actions: Option<EndpointActions>,
     /// Path, label and the value of `aria-current` for the current page or the tab that it is under.
     tabs: [(String, Text, Option<&'static str>); 3],
-    /// Whether this replaces the head of an open page, because the state has changed.
+    /// Whether this replaces the head of an open page, because the state or the settings have changed.
     is_update: bool,
+    /// The URL from which it refreshes by itself.
+    source: Option<String>,
 }
 
 /// The template escapes its values.
@@ -97,7 +91,7 @@ impl EndpointHead {
         }
         let tab = |tab: Tab| {
             let mark = if tab == current { "page" } else { "true" };
-            (format!("{path}{}", tab.path()), tab.label(texts), (tab == current.parent()).then_some(mark))
+            (format!("{path}{}", tab.as_str()), tab.label(texts), (tab == current.parent()).then_some(mark))
         };
         Self {
             texts,
@@ -107,6 +101,7 @@ impl EndpointHead {
             tabs: Tab::BAR.map(tab),
             actions,
             is_update: false,
+            source: (current != Tab::Overview).then(|| format!("{path}/head?tab={}", current.as_str())),
         }
     }
 

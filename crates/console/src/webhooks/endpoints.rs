@@ -70,6 +70,8 @@ struct Endpoints {
     count: String,
     /// Whether the workspace has no endpoints at all.
     is_empty: bool,
+    /// Whether staff have opened an id that has neither settings nor endpoints.
+    is_unknown: bool,
     /// Whether the plan includes webhooks.
     is_entitled: bool,
     current_plan: String,
@@ -151,6 +153,7 @@ async fn list(
     let quota = if total == 0 { None } else { Quota::of_workspace(&service, &page, &workspace).await? };
     let (is_entitled, plan) =
         page.workspace.as_ref().map_or((false, ""), |workspace| (workspace.has_webhooks, workspace.plan.as_str()));
+    let is_set = page.workspace.as_ref().is_some_and(|workspace| workspace.is_set);
     Ok(show(&Endpoints {
         breadcrumbs: page.breadcrumbs(Vec::new()),
         texts,
@@ -167,6 +170,7 @@ async fn list(
         found,
         log_search,
         is_empty: total == 0,
+        is_unknown: page.is_staff() && total == 0 && !is_set,
         is_entitled,
         current_plan: (texts.webhooks.current_plan)(plan),
         entitled_plans: (texts.webhooks.available_plans)(&service.policy.plans.entitled.join(", ")),

@@ -1,8 +1,8 @@
 //! The part of an endpoint's first page that changes: its state, replay, figures, error quota, latest attempts and charts.
 //!
 //! The browser polls it every two seconds. An open page therefore costs a few bounded reads, holds no connection, and
-//! misses nothing after a pause. Rejected: pushing updates over a connection. If the state has changed, the response
-//! also has the new head of the page, with the actions that are possible now, and a sentence for screen readers.
+//! misses nothing after a pause. Rejected: pushing updates over a connection. If the state or the settings have changed,
+//! the response also has the new head of the page, with the actions that are possible now. A new state comes with a sentence.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ use super::delay::{self, DelayNote};
 use super::endpoint_head::{EndpointHead, Tab};
 use super::figures::{Figures, Undelivered};
 use super::quota::Quota;
-use super::state::may_have_expired;
+use super::state::{may_have_expired, state_name};
 use super::story::Story;
 use crate::events::contacts;
 use crate::events::event::batch::may_hide_failures;
@@ -64,6 +64,8 @@ pub struct Live {
     may_hide_failures: bool,
     /// Whether the delay or the suggestion leads to *Speed up deliveries*.
     offers_speed_up: bool,
+    /// The number of lanes, if the user can take some back.
+    lanes: Option<u16>,
     retries: Retries,
     quota: Option<Quota>,
     headings: [Heading; 2],
@@ -72,15 +74,34 @@ pub struct Live {
     no_events: Text,
     /// They come from the same read as the figures, so both agree. `None` without attempts.
     charts: Option<[Chart; 2]>,
-    /// The new head and a sentence about the change, if the state is not the one that the page shows.
-    change: Option<(EndpointHead, String)>,
+    /// The version of the endpoint's settings.
+    version: u64,
+    /// The new head, if the page shows another state or version.
+    head: Option<EndpointHead>,
+    /// A sentence about the state, if the page shows another.
+    change: Option<String>,
 }
 
 /// The template escapes its values.
 impl HtmlSafe for Live {}
 
 pub fn routes() -> Router<Arc<Service>> {
-    Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/live", get(poll))
+    Router::new()
+        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/live", get(poll))
+        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/head", get(poll_head))
+}
+
+/// The other tabs refresh only their head.
+async fn poll_head(
+    page: Page,
+    at: EndpointPath,
+    Shared(service): Shared<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
+    let state = state_name(&service, &at.workspace, &endpoint).await;
+    let tab = params.get("tab").and_then(Tab::parse).unwrap_or(Tab::Overview);
+    Ok(show(&EndpointHead::new(&page, &at.workspace, &endpoint, state, tab)))
 }
 
 async fn poll(
@@ -92,8 +113,11 @@ async fn poll(
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     let mut live = Live::find(&service, &page, &at.workspace, &endpoint).await?;
     if params.get("state") != Some(live.state.as_str()) {
-        let head = EndpointHead::new(&page, &at.workspace, &endpoint, live.state, Tab::Overview);
-        live.change = Some((head.into_update(), (page.texts.state.changed)((page.texts.state.label)(live.state))));
+        live.change = Some((page.texts.state.changed)((page.texts.state.label)(live.state)));
+    }
+    let has_other_settings = params.get("version").is_some_and(|shown| shown.parse() != Ok(live.version));
+    if live.change.is_some() || has_other_settings {
+        live.head = Some(EndpointHead::new(&page, &at.workspace, &endpoint, live.state, Tab::Overview).into_update());
     }
     Ok(show(&live))
 }
@@ -139,6 +163,7 @@ impl Live {
             charts: has_attempts.then(|| [chart::attempts_per_hour(texts, &hours), chart::durations(texts, &hours)]),
             delay,
             offers_speed_up: !has_button && page.may_write() && could_speed_up,
+            lanes: (page.may_write() && endpoint.config.lanes > 1).then_some(endpoint.config.lanes),
             suggestion,
             may_hide_failures,
             retries: retries(service, texts, workspace, endpoint).await?,
@@ -146,6 +171,8 @@ impl Live {
             headings: [Heading::plain(texts.log.time, "w-3"), Heading::plain(texts.terms.duration, "w-2 number")],
             events,
             no_events: if may_have_expired(service, endpoint) { texts.event.no_attempts } else { texts.log.empty },
+            version: endpoint.config.version,
+            head: None,
             change: None,
             path,
         })

@@ -7,6 +7,7 @@ use recadero_core::credentials::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
 use recadero_core::store::records::Endpoint;
 
 use crate::layout::page::{Breadcrumb, Page};
+use crate::setup::rotation::newest_secret;
 use crate::texts::Texts;
 use crate::widgets::confirm::{Choice, Question};
 use crate::widgets::timestamp::duration;
@@ -76,7 +77,7 @@ pub fn rotate(page: Page, at: &EndpointPath, endpoint: &Endpoint, now_ms: u64) -
         effects: effects.map(str::to_owned).to_vec(),
         legend: texts.confirm.switch_after,
         choices: vec![choice("1", 1), choice("24", 24), choice("72", OVERLAP_HOURS_MAX)],
-        fields: vec![("version", endpoint.config.version.to_string())],
+        fields: vec![("newest", newest_secret(&endpoint.config).to_string())],
         button: texts.secret.rotate.to_owned(),
         action: format!("{}/rotate-secret", endpoint_path(at)),
         cancel: format!("{}/signatures", endpoint_path(at)),

@@ -1,5 +1,6 @@
 //! *Speed up deliveries*: the remedies that help a webhook that is behind. More lanes are set here, beside their price and
-//! the time that they save. The other remedies lead to their fields in the form.
+//! the time that they save. The other remedies lead to their fields in the form. While a webhook has several
+//! lanes, its overview leads to a question that takes them back.
 
 use std::sync::Arc;
 
@@ -17,16 +18,21 @@ use recadero_core::process::clock::{about, millis};
 use recadero_core::report::Report;
 use recadero_core::report::remedies::{Obstacle, Remedy};
 
-use super::questions::endpoint_path;
+use super::questions::{self, endpoint_path};
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
+use crate::layout::outdated::{self, is_outdated};
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
+use crate::widgets::confirm::{Choice, Question};
 use crate::widgets::timestamp::duration;
 use crate::widgets::webhook_name::WebhookName;
 
 /// The fewest lanes that deliver the backlog within this time are preselected, because more may overload the receiver.
 const GOOD_ENOUGH_MS: u64 = 15 * 60_000;
+
+/// The numbers of lanes that a webhook can return to, each with its value in the form.
+const FEWER_LANES: [(u16, &str); 3] = [(1, "1"), (4, "4"), (16, "16")];
 
 #[derive(Template)]
 #[template(path = "console/webhooks/speed_up.html")]
@@ -41,6 +47,8 @@ struct SpeedUp {
     lane_choices: Vec<LaneChoice>,
     /// Whether all events are in order so far.
     has_one_lane: bool,
+    /// The version of the endpoint's settings.
+    version: u64,
 }
 
 /// A remedy in words.
@@ -61,7 +69,9 @@ struct LaneChoice {
 }
 
 pub fn routes() -> Router<Arc<Service>> {
-    Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/speed-up", get(offer).post(set_lanes))
+    Router::new()
+        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/speed-up", get(offer).post(set_lanes))
+        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/slow-down", get(ask_fewer_lanes))
 }
 
 async fn offer(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
@@ -82,6 +92,7 @@ async fn offer(page: Page, at: EndpointPath, State(service): State<Arc<Service>>
         lane_choices: lane_choices(texts, &report, millis(endpoint.config.timeout_under(&service.policy))),
         offers: report.remedies.iter().map(|remedy| Offer::of(texts, *remedy)).collect(),
         has_one_lane: endpoint.config.lanes == 1,
+        version: endpoint.config.version,
         page,
     }))
 }
@@ -116,6 +127,40 @@ fn lane_choices(texts: &Texts, report: &Report, timeout_ms: u64) -> Vec<LaneChoi
     choices.iter().map(choice).collect()
 }
 
+async fn ask_fewer_lanes(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+) -> Result<Response, Problem> {
+    page.require_write()?;
+    let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
+    let texts = &page.texts.speed_up;
+    let present = endpoint.config.lanes;
+    if present == 1 {
+        return Ok(outdated::redirect(&page, &endpoint_path(&at), texts.already_one_lane));
+    }
+    let choice = |(lanes, value)| Choice {
+        name: "lanes",
+        value,
+        label: (texts.at_a_time)(lanes),
+        hint: if lanes == 1 { texts.all_in_order.to_owned() } else { String::new() },
+        is_selected: lanes == 1,
+    };
+    let question = Question {
+        title: texts.fewer_question.to_owned(),
+        effects: vec![format!("{} {}", (texts.lanes_set)(present), texts.fewer_effect)],
+        legend: texts.how_many,
+        choices: FEWER_LANES.into_iter().filter(|(lanes, _)| *lanes < present).map(choice).collect(),
+        fields: vec![("version", endpoint.config.version.to_string())],
+        button: texts.fewer.to_owned(),
+        action: format!("{}/speed-up", endpoint_path(&at)),
+        cancel: endpoint_path(&at),
+        ..Question::default()
+    };
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    Ok(questions::show(page, &at, &endpoint, question))
+}
+
 async fn set_lanes(
     page: Page,
     at: EndpointPath,
@@ -126,6 +171,9 @@ async fn set_lanes(
     // What is not a number becomes 0, which the service refuses.
     let lanes = form.get("lanes").parse().unwrap_or(0);
     let version = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?.config.version;
+    if is_outdated(&form, "version", version) {
+        return Ok(outdated::redirect(&page, &endpoint_path(&at), page.texts.outdated.settings_changed));
+    }
     let patch = Patch { lanes: Some(lanes), ..Patch::default() };
     service.update_endpoint(&caller, &at.workspace, &at.endpoint, &IfMatch::version(version), patch).await?;
     Ok(Flash::success((page.texts.speed_up.lanes_set)(lanes)).redirect(&page, &endpoint_path(&at)))

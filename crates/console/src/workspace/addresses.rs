@@ -18,6 +18,7 @@ use recadero_core::ids::WorkspaceId;
 use super::notices::{self, notices_path};
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
+use crate::layout::outdated;
 use crate::layout::page::{Page, show};
 use crate::layout::problem::explain;
 
@@ -101,6 +102,8 @@ async fn add(
 }
 
 async fn remove(page: Page, at: AddressPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    service.remove_notice_address(&at.workspace, &at.id).await?;
+    if let Err(problem) = service.remove_notice_address(&at.workspace, &at.id).await {
+        return outdated::redirect_or_fail(&page, &notices_path(&at.workspace), problem);
+    }
     Ok(Flash::success(page.texts.addresses.removed).redirect(&page, &notices_path(&at.workspace)))
 }

@@ -11,7 +11,7 @@ use axum::routing::{get, post};
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{NoticePath, WorkspacePath};
 use recadero_api::workspace::notice_addresses::{AddressStatus, AddressView};
-use recadero_api::{Problem, Service};
+use recadero_api::{Problem, ProblemReason, Service};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::settings::policy::MailServer;
@@ -19,6 +19,7 @@ use recadero_core::settings::policy::MailServer;
 use super::addresses::AddressForm;
 use crate::access::form::Submission;
 use crate::layout::flash::Flash;
+use crate::layout::outdated;
 use crate::layout::page::{Breadcrumb, Page, show_as};
 use crate::layout::problem::explain;
 use crate::texts::{Text, Texts};
@@ -160,14 +161,18 @@ async fn set(
 }
 
 async fn remove(page: Page, at: NoticePath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    service.remove_notice_url(&at.workspace, at.channel).await?;
+    if !service.remove_notice_url(&at.workspace, at.channel).await? {
+        let why = (page.texts.problems.problem)(&ProblemReason::NoticeUrlNotFound);
+        return Ok(outdated::redirect(&page, &notices_path(&at.workspace), why));
+    }
     Ok(Flash::success(page.texts.notices.removed).redirect(&page, &notices_path(&at.workspace)))
 }
 
 async fn test(page: Page, at: NoticePath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    let flash = match service.send_test_notice(&at.workspace, at.channel).await? {
-        Ok(_) => Flash::success(page.texts.notices.test_sent),
-        Err(failure) => {
+    let flash = match service.send_test_notice(&at.workspace, at.channel).await {
+        Err(problem) => return outdated::redirect_or_fail(&page, &notices_path(&at.workspace), problem),
+        Ok(Ok(_)) => Flash::success(page.texts.notices.test_sent),
+        Ok(Err(failure)) => {
             Flash::failure((page.texts.notices.test_failed)(&(page.texts.remarks)(&failure.remarks, &failure.detail)))
         }
     };

@@ -1,6 +1,6 @@
 //! The texts that several pages share, and those of the error page and of signing in.
 
-use crate::plan_names;
+use crate::{NO_PLAN, plan_names};
 
 texts! {
     /// Buttons and links that several pages have.
@@ -77,21 +77,27 @@ texts! {
         back { en: "Back", es: "Volver" }
         /// A workspace and its plan.
         workspace(name: &str, plan: &str) {
-            en: format!("{name} ({plan} plan)"),
-            es: format!("{name} (plan {})", plan_names(plan)),
+            match plan {
+                NO_PLAN => { en: name, es: name }
+                _ => { en: format!("{name} ({plan} plan)"), es: format!("{name} (plan {})", plan_names(plan)) }
+            }
         }
         read_only { en: "Read-only access", es: "Solo lectura" }
-        /// Shows an administrator the pages of a workspace as its users see them.
+        /// Shows administrators and staff the pages of a workspace as its users see them.
         view_as_customer { en: "View as customer", es: "Ver como cliente" }
         deliveries_paused {
             en: "All deliveries are paused. Events wait until an administrator resumes them:",
             es: "Todas las entregas están en pausa. Los eventos esperan hasta que un administrador las reanude:",
         }
-        viewing_as_customer {
-            en: "You see this workspace as the customer does. You cannot change anything.",
-            es: "Ves este espacio de trabajo como lo ve el cliente. No puedes cambiar nada.",
+        viewing_as_customer(workspace: &str) {
+            en: format!("You see {workspace} as the customer does. You cannot change anything."),
+            es: format!("Ves {workspace} como lo ve el cliente. No puedes cambiar nada."),
         }
-        end_view { en: "Back to the administrator's view", es: "Volver a la vista de administración" }
+        view_without_payloads {
+            en: "Unlike the customer, you see no bodies of events or responses.",
+            es: "A diferencia del cliente, no ves el cuerpo de los eventos ni de las respuestas.",
+        }
+        end_view { en: "Back to your own view", es: "Volver a tu vista" }
         sign_out { en: "Sign out", es: "Cerrar sesión" }
         /// Followed by the name of the time zone.
         time_zone { en: "Time zone:", es: "Zona horaria:" }
@@ -102,6 +108,7 @@ texts! {
         not_found { en: "Not found", es: "No encontrado" }
         access_denied { en: "Access denied", es: "Acceso denegado" }
         unavailable { en: "Temporarily unavailable", es: "No disponible temporalmente" }
+        conflict { en: "Not possible at the moment", es: "No es posible en este momento" }
         other { en: "Something went wrong", es: "Se ha producido un error" }
         home { en: "Back to the console", es: "Volver a la consola" }
     }

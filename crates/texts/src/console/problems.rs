@@ -10,7 +10,7 @@ use recadero_core::webhook::custom_headers::{
 use recadero_core::webhook::guard::{URL_BYTES_MAX, UrlProblem};
 use url::ParseError;
 
-use crate::{ProblemReason, Text, plan_names, short_duration};
+use crate::{NO_PLAN, ProblemReason, Text, plan_names, short_duration};
 
 texts! {
     Problems {
@@ -35,13 +35,21 @@ texts! {
                     es: "Tu acceso no incluye esta página.",
                 }
                 ProblemReason::PlanRequired { plan, entitled } => {
-                    en: format!(
-                        "The {plan} plan does not include webhooks. They are available on: {}.",
-                        entitled.join(", "),
-                    ),
+                    en: {
+                        let entitled = entitled.join(", ");
+                        match plan.as_str() {
+                            NO_PLAN => format!("This workspace has no plan. Webhooks are available on: {entitled}."),
+                            _ => format!("The {plan} plan does not include webhooks. They are available on: {entitled}."),
+                        }
+                    },
                     es: {
-                        let (plan, entitled) = (plan_names(plan), plan_names(&entitled.join(", ")));
-                        format!("El plan {plan} no incluye webhooks. Están disponibles en: {entitled}.")
+                        let entitled = plan_names(&entitled.join(", "));
+                        match plan_names(plan).as_str() {
+                            NO_PLAN => format!(
+                                "Este espacio de trabajo no tiene ningún plan. Los webhooks están disponibles en: {entitled}."
+                            ),
+                            plan => format!("El plan {plan} no incluye webhooks. Están disponibles en: {entitled}."),
+                        }
                     },
                 }
 
@@ -223,6 +231,14 @@ texts! {
                 ProblemReason::WorkspaceNotSetUp => {
                     en: "Add a webhook first.",
                     es: "Crea primero un webhook.",
+                }
+                ProblemReason::AddressNotFound => {
+                    en: "This address is no longer in the list.",
+                    es: "Esta dirección ya no está en la lista.",
+                }
+                ProblemReason::NoticeUrlNotFound => {
+                    en: "This channel has no URL any more.",
+                    es: "Este canal ya no tiene URL.",
                 }
                 ProblemReason::RejectedEventNotFound => {
                     en: "This event is no longer in the list.",

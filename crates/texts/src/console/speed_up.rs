@@ -135,10 +135,27 @@ texts! {
             es: "Si tu servidor atiende menos a la vez, responderá tarde y el webhook puede deshabilitarse.",
         }
         lanes_set(lanes: u16) {
-            en: format!("We send up to {lanes} events at a time. To take it back, change Simultaneous deliveries in the \
-                         advanced settings."),
-            es: format!("Enviamos hasta {lanes} eventos a la vez. Para deshacerlo, cambia Envíos simultáneos en la \
-                         configuración avanzada."),
+            match lanes {
+                1 => { en: "We send one event at a time, in order.", es: "Enviamos los eventos de uno en uno, en orden." }
+                _ => {
+                    en: format!("We send up to {lanes} events at a time."),
+                    es: format!("Enviamos hasta {lanes} eventos a la vez."),
+                }
+            }
+        }
+        /// Takes back more lanes.
+        fewer { en: "Send fewer at a time", es: "Enviar menos a la vez" }
+        fewer_question { en: "Send fewer events at a time?", es: "¿Enviar menos eventos a la vez?" }
+        fewer_effect {
+            en: "With fewer, your server has less to do at once, and waiting events take longer. No event is lost. For \
+                 another number, edit Simultaneous deliveries in the advanced settings.",
+            es: "Con menos, tu servidor tiene menos carga y los eventos en espera tardan más. No se pierde ningún evento. \
+                 Para elegir otra cifra, edita Envíos simultáneos en la configuración avanzada.",
+        }
+        all_in_order { en: "All events arrive in order.", es: "Todos los eventos llegan en orden." }
+        already_one_lane {
+            en: "This webhook already gets one event at a time.",
+            es: "Este webhook ya recibe los eventos de uno en uno.",
         }
     }
 }

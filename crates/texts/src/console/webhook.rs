@@ -84,8 +84,18 @@ texts! {
         }
         not_in_plan { en: "This plan does not include webhooks", es: "Este plan no incluye webhooks" }
         current_plan(plan: &str) {
-            en: format!("This workspace is on the {plan} plan."),
-            es: format!("Este espacio de trabajo tiene el plan {}.", plan_names(plan)),
+            match plan {
+                crate::NO_PLAN => { en: "This workspace has no plan.", es: "Este espacio de trabajo no tiene ningún plan." }
+                _ => {
+                    en: format!("This workspace is on the {plan} plan."),
+                    es: format!("Este espacio de trabajo tiene el plan {}.", plan_names(plan)),
+                }
+            }
+        }
+        /// For staff, who can open any id.
+        unknown_workspace {
+            en: "No workspace with this ID has settings or webhooks. Check the ID.",
+            es: "Ningún espacio de trabajo con este ID tiene ajustes ni webhooks. Comprueba el ID.",
         }
         paused_by_plan {
             en: "Your webhooks are paused. They receive no new events. Queued events are delivered in order once your \

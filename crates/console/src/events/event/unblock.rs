@@ -14,6 +14,7 @@ use recadero_core::store::records::{Endpoint, Unblock};
 use crate::access::form::FormData;
 use crate::events::attempt_summary::path_segment;
 use crate::layout::flash::Flash;
+use crate::layout::outdated;
 use crate::layout::page::{Breadcrumb, Page};
 use crate::texts::{Text, Texts};
 use crate::webhooks::enable;
@@ -29,7 +30,9 @@ pub fn routes() -> Router<Arc<Service>> {
 }
 
 async fn retry(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    service.unblock(&at, Unblock::Retry).await?;
+    if let Err(problem) = service.unblock(&at, Unblock::Retry).await {
+        return outdated::redirect_or_fail(&page, &overview_path(&at), problem);
+    }
     Ok(Flash::success(page.texts.event.retried).redirect(&page, &overview_path(&at)))
 }
 
@@ -72,7 +75,9 @@ async fn skip(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    service.unblock(&at, Unblock::Skip).await?;
+    if let Err(problem) = service.unblock(&at, Unblock::Skip).await {
+        return outdated::redirect_or_fail(&page, &overview_path(&at), problem);
+    }
     let endpoint = service.endpoint_for(page.url_access(), &at.workspace, &at.endpoint).await?;
     if endpoint.disabled.is_some() {
         let parent = EndpointPath { workspace: at.workspace, endpoint: at.endpoint };

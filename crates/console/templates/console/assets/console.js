@@ -337,6 +337,7 @@ document.addEventListener('DOMContentLoaded', followUrl);
 // A pointer that has not moved since the page was opened is only where the previous page's button was.
 let hasPointerMoved = false;
 document.addEventListener('pointermove', () => { hasPointerMoved = true; }, { once: true });
+const isLive = (element) => element.dataset.live !== undefined;
 function isInUse(part) {
   const selection = getSelection();
   const hovered = ['a:not(.figures a)', 'button', 'summary:not(.slim > *)', 'select', part.dataset.live].filter(Boolean).map((it) => `${it}:hover`);
@@ -344,8 +345,45 @@ function isInUse(part) {
     || (!selection.isCollapsed && part.contains(selection.anchorNode));
 }
 document.addEventListener('htmx:before:request', (event) => {
-  const part = event.detail.ctx.sourceElement;
-  if (part.dataset.live !== undefined && (document.hidden || isInUse(part))) event.preventDefault();
+  if (isLive(event.detail.ctx.sourceElement) && document.hidden) event.preventDefault();
+});
+
+// A page says that it is out of date if a background request fails, or if a part that is in use has missed a change of state.
+// The response has the reason in the element with data-reason.
+const outdatedParts = new Set();
+const reasonIn = (html) => new DOMParser().parseFromString(html, 'text/html').querySelector('[data-reason]')?.textContent;
+
+function showOutdated(source, reason) {
+  const { content, dataset } = document.querySelector('meta[name=outdated]');
+  const note = Object.assign(document.createElement('p'), { id: 'outdated', className: 'note warn', role: 'alert' });
+  note.append(`${content} ${reason ?? dataset.unreachable} `);
+  // The other requests come from forms, whose input a reload would lose.
+  if (isLive(source)) {
+    outdatedParts.add(source.id);
+    note.append(Object.assign(document.createElement('a'), { href: '', textContent: dataset.reload }));
+  }
+  const shown = document.getElementById('outdated');
+  if (!shown) document.getElementById('content').prepend(note);
+  else if (shown.textContent !== note.textContent) shown.replaceWith(note);
+}
+
+function hideOutdated(source) {
+  outdatedParts.delete(source.id);
+  if (!outdatedParts.size) document.getElementById('outdated')?.remove();
+}
+
+document.addEventListener('htmx:after:request', (event) => {
+  const { sourceElement: source, response, text } = event.detail.ctx;
+  // An ended session has its own note.
+  if (response.status === 401) return hideOutdated(source);
+  if (!response.raw.ok) return showOutdated(source, reasonIn(text));
+  if (!isLive(source) || !isInUse(source)) return hideOutdated(source);
+  event.preventDefault();
+  const change = reasonIn(text);
+  return change ? showOutdated(source, `${change}.`) : hideOutdated(source);
+});
+document.addEventListener('htmx:error', ({ detail }) => {
+  if (detail.ctx && !detail.ctx.response) showOutdated(detail.ctx.sourceElement);
 });
 // A screen reader would repeat a message that is replaced by the same one.
 document.addEventListener('htmx:before:swap', (event) => {
