@@ -18,6 +18,8 @@
 //!   types, their groups are folded, a field filters them, and one checkbox subscribes to a whole group.
 //! - A form that succeeds redirects to a page that shows its result, so *Back* and *Reload* send nothing again. If it
 //!   sends events, that page is the webhook's overview, which refreshes.
+//! - A form keeps what was typed, and stores none of it in the browser. Its links open in another tab, the language button
+//!   sends it to be translated, and the script asks before its page is left.
 //! - A part of a page does not refresh while someone uses it. If it cannot refresh, the page says that it is out of date.
 //! - A form whose choice does not apply any more changes nothing, and says so (`layout::outdated`).
 //! - Before an action runs, the page says how many events it affects.
@@ -56,6 +58,7 @@ pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
         .merge(setup::chat::routes())
         .merge(setup::new_endpoint::routes())
         .merge(setup::condition_trial::routes())
+        .merge(setup::condition_warnings::routes())
         .merge(webhooks::endpoint::routes())
         .merge(events::attempts::routes())
         .merge(events::queue::routes())

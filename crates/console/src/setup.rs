@@ -6,7 +6,7 @@ mod batches;
 pub(crate) mod chat;
 pub(crate) mod client_certificate;
 pub(crate) mod condition_trial;
-mod condition_warnings;
+pub(crate) mod condition_warnings;
 pub(crate) mod endpoint_form;
 pub(crate) mod exclusions;
 pub(crate) mod help;

@@ -16,6 +16,7 @@ pub mod notices;
 pub mod outdated;
 pub mod overview;
 pub mod pace;
+mod pattern_errors;
 pub mod platform;
 pub mod problems;
 pub mod receiver;

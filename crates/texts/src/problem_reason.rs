@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use recadero_core::failures::FailureCause;
+use recadero_core::routing::conditions::PatternError;
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::custom_headers::HeaderProblem;
 use recadero_core::webhook::guard::UrlProblem;
@@ -52,6 +53,8 @@ pub enum ProblemReason {
     InvalidWorkspaceId,
     /// The form was opened in another session.
     FormOfOtherSession,
+    /// The form was sent after its session had ended, and can be sent again.
+    FormWithoutSession,
     /// The form was sent by a page of another site.
     FormOfOtherSite,
     FormTooLarge {
@@ -161,9 +164,22 @@ pub enum ProblemReason {
     },
     InvalidHeader(HeaderProblem),
     /// A condition is not a valid pattern.
-    InvalidCondition {
-        /// The cause, in English.
-        problem: String,
+    InvalidCondition(PatternError),
+    /// The pattern in a form stops being JSON at this place.
+    ConditionNotJson {
+        line: usize,
+        column: usize,
+    },
+    /// A field of the form and its pattern are about the same value.
+    ConditionTwice,
+    /// The pattern in a form has a number that would be rounded if the other fields were added to it.
+    ConditionWithLongNumber,
+    /// The conditions of an endpoint are too large together.
+    ConditionsTooLarge {
+        bytes: usize,
+    },
+    WorkspaceConditionsTooLarge {
+        bytes_max: usize,
     },
     /// A line is not a name, a colon and a value.
     InvalidHeaderLine,

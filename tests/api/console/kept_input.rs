@@ -1,5 +1,7 @@
-//! A form keeps its input if its session was replaced, or if somebody else has saved the webhook. *Reload* repeats nothing.
+//! A form keeps its input if its session was replaced, if somebody else has saved the webhook, and in another language. It
+//! changes nothing that was not typed, and *Reload* repeats nothing.
 
+use recadero_core::events::event_types::EventTypes;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
@@ -13,6 +15,9 @@ promises! {
     after_a_conflict_the_form_names_and_keeps_the_other_change,
     a_setting_that_both_have_changed_is_named_before_it_is_replaced,
     no_setting_of_the_other_person_is_undone,
+    a_form_changes_only_what_was_typed,
+    the_language_button_returns_a_form_with_its_input_and_saves_nothing,
+    errors_in_conditions_are_in_the_language_of_the_page,
     a_background_request_without_a_session_does_not_navigate,
     a_test_is_sent_once_however_often_its_result_is_loaded,
 }
@@ -169,7 +174,11 @@ async fn only_a_writer_of_the_workspace_on_the_same_origin_gets_a_form_back(kind
         }
         assert_eq!(form.save(&mut browser, &format!("{webhook}/delete")).await.status, 403);
         let without_session = form.save(&mut Browser::new(&service), &edit).await;
-        assert!(location(&without_session).starts_with("/console/sign-in") && !without_session.head.contains(TYPED));
+        assert!(
+            without_session.status == 401 && without_session.text.contains("reload this page"),
+            "{without_session:?}"
+        );
+        assert!(!without_session.head.contains(TYPED) && !without_session.text.contains(TYPED));
     }
     assert_eq!((service.get(ENDPOINTS).await.body, audit_entries(&service).await), before);
     assert!(service.receivers.requests.lock().unwrap().is_empty());
@@ -291,6 +300,83 @@ async fn no_setting_of_the_other_person_is_undone(kind: StoreKind) {
         for setting in change.as_object().unwrap().keys() {
             assert_eq!(saved[setting], theirs[setting], "{change}");
         }
+    }
+}
+
+async fn a_form_changes_only_what_was_typed(kind: StoreKind) {
+    let mut service = Service::start(kind).await;
+    let endpoint = service.endpoint().await;
+    let edit = format!("{}/edit", endpoint.replace("/v1", "/console"));
+    let settings = json!({
+        "events": ["order.placed", "contact.created", "message.sent"],
+        "conditions": {"order.placed": {"paid": [true]}, "contact.tag.updated": {"tag": ["vip"]}},
+        "description": " spaced ",
+        "auth": {"type": "basic", "username": " ana ", "password": "p"},
+    });
+    assert_eq!(service.patch(&endpoint, &settings.to_string()).await.status, 200);
+    let before = service.get(&endpoint).await.body;
+    service.address = service.replica(|api| api.event_types = EventTypes::new([])).await;
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let page = browser.get(&edit).await;
+    assert!(page.text.contains("No longer offered: order.placed."), "{page:?}");
+    location(&Form::of(&page).with(&[("url", "https://r.example/new")]).save(&mut browser, &edit).await);
+    let saved = service.get(&endpoint).await.body;
+    assert_eq!(saved["url"], "https://r.example/new");
+    for setting in settings.as_object().unwrap().keys() {
+        assert_eq!(saved[setting], before[setting]);
+    }
+
+    let form = Form::of(&browser.get(&edit).await).with(&[("events", "comment.created")]);
+    location(&form.save(&mut browser, &edit).await);
+    assert_eq!(service.get(&endpoint).await.body["events"], json!(["comment.created", "order.placed"]));
+    location(&Form::of(&browser.get(&edit).await).with(&[("other_events", "")]).save(&mut browser, &edit).await);
+    assert_eq!(service.get(&endpoint).await.body["events"], json!(["comment.created"]));
+}
+
+async fn the_language_button_returns_a_form_with_its_input_and_saves_nothing(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let webhook = service.endpoint().await.replace("/v1", "/console");
+    let (edit, test) = (format!("{webhook}/edit"), format!("{webhook}/test"));
+    let body = json!({"text": TYPED}).to_string();
+    let before = (service.get(ENDPOINTS).await.body, audit_entries(&service).await);
+    for path in [NEW, &edit, &test] {
+        let mut browser = Browser::of(&service, "acme", false).await;
+        let page = browser.get(path).await;
+        let action = between(&page.text, "form=\"page-form\" formaction=\"", "\"");
+        let typed =
+            [("url", "https://r.example/"), ("description", TYPED), ("event_type", "message.sent"), ("body", &body)];
+        let form = Form::of(&browser.get(&edit).await).with(&typed);
+        let returned = form.save(&mut browser, action).await;
+        assert!(returned.status == 200 && returned.text.contains("<html lang=\"es\""), "{path}: {returned:?}");
+        assert!(returned.text.contains(TYPED) && browser.get(&webhook).await.text.contains("<html lang=\"es\""));
+    }
+    assert_eq!((service.get(ENDPOINTS).await.body, audit_entries(&service).await), before);
+    assert!(service.receivers.requests.lock().unwrap().is_empty());
+}
+
+async fn errors_in_conditions_are_in_the_language_of_the_page(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let edit = format!("{}/edit", service.endpoint().await.replace("/v1", "/console"));
+    let mut browser = Browser::of(&service, "acme", false).await;
+    browser.headers = "Accept-Language: es\r\n".to_owned();
+    let page = browser.get(&edit).await;
+    let half = json!({"a": ["x".repeat(2_100)]}).to_string();
+    for (pattern, expected) in [
+        ("{\n\"a\" [1]}", "Esta condición no es JSON válido. Revisa la línea 2, cerca del carácter 5."),
+        (r#"{"a": {"b": []}}"#, "Esta condición no es válida en a.b: la lista está vacía; indica al menos un valor."),
+        (r#"{"a": [{"numeric": [">", 2, "<", 1]}]}"#, "en a: numeric no se cumple nunca"),
+        ("[1]", "Esta condición no es válida: debe ser un objeto"),
+        (r#"{"channel": {"source": ["x"]}}"#, "se refieren al mismo valor"),
+        (&half, "bytes en total. El máximo es 4096."),
+    ] {
+        let form = Form::of(&page).with(&[
+            ("condition/message.sent/channel", "sms"),
+            ("condition/message.sent/pattern", pattern),
+            ("condition/contact.created/pattern", &half),
+        ]);
+        let returned = form.save(&mut browser, &edit).await;
+        let errors = between(&returned.text, "role=\"alert\"", "</div>");
+        assert!(returned.status == 422 && errors.contains(expected), "{pattern}: {errors}");
     }
 }
 

@@ -5,17 +5,22 @@ use std::time::Duration;
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::EventType;
+use recadero_core::routing::categories::Category;
 use recadero_core::routing::conditions::{Conditions, Content};
+use recadero_core::store::condition_counts::{ConditionCounts, EXCLUDED_CATEGORIES_MAX, EndpointCounts};
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
-use crate::service::{Service, StoreKind};
+use crate::service::{Service, StoreKind, lane};
 
 promises! {
     conditions_are_set_changed_and_removed_by_event_type,
     an_invalid_condition_is_refused_with_the_field_and_the_cause,
     a_number_in_a_pattern_keeps_every_digit,
     a_condition_on_an_unknown_path_is_saved_with_a_warning,
+    a_condition_for_another_kind_of_value_is_saved_with_a_warning,
+    a_trial_names_the_values_of_excluded_events,
     every_documented_condition_matches_the_sample_of_its_type,
     a_condition_can_be_tried_on_recent_events,
     filters_for_attempts_can_be_combined,
@@ -147,6 +152,44 @@ async fn a_condition_can_be_tried_on_recent_events(kind: StoreKind) {
     let invalid = json!({"event_type": "message.sent", "pattern": {"n": []}});
     let problem = service.post(&format!("{path}/match"), &invalid.to_string()).await.problem();
     assert!(problem.starts_with("422 invalid_body pattern: n: is empty"), "{problem}");
+}
+
+async fn a_condition_for_another_kind_of_value_is_saved_with_a_warning(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = service.endpoint().await;
+    let conditions = json!({"contact.created": {"contact": {"phone": [{"numeric": [">", 100]}]}}});
+    let saved = service.patch(&path, &json!({"conditions": conditions}).to_string()).await.body;
+    let warning = "conditions.contact.created: events of this type have a string at contact.phone, which this condition \
+                   never matches; use values in quotes, because numeric needs a number";
+    assert_eq!([&saved["conditions"], &saved["warnings"]], [&conditions, &json!([warning])]);
+}
+
+async fn a_trial_names_the_values_of_excluded_events(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = service.endpoint().await;
+    let exclude = async |event_type: &str, channel: &str| {
+        let body = json!({"channel": {"source": channel}, "contact": {"firstName": "Ana"}}).to_string();
+        let excluded = Category::of_event(&EventType::trusted(event_type), body.as_bytes());
+        let (lane, counts) = (lane(&path, 0), ConditionCounts { matched: 0, excluded: 1 });
+        let counts = EndpointCounts { workspace: lane.workspace, endpoint: lane.endpoint, counts, excluded };
+        service.store.count_conditions(&[counts]).await.unwrap();
+    };
+    let values = async || {
+        let trial = json!({"event_type": "message.sent", "pattern": {"channel": {"source": ["whatsapp"]}}});
+        service.post(&format!("{path}/match"), &trial.to_string()).await.body["excluded_values"].take()
+    };
+    for channel in ["whatsapp_cloud", "web chat", "whatsapp_cloud", "two\nlines"] {
+        exclude("message.sent", channel).await;
+    }
+    exclude("message.received", "of_another_type").await;
+    assert_eq!(values().await, json!({"channel.source": ["whatsapp_cloud", "web chat"]}));
+
+    service.pass(Duration::from_secs(24 * 3_600));
+    assert_eq!(values().await, json!({}));
+    for number in 0..=EXCLUDED_CATEGORIES_MAX {
+        exclude("message.sent", &format!("channel_{number}")).await;
+    }
+    assert_eq!(values().await["channel.source"].as_array().unwrap().len(), EXCLUDED_CATEGORIES_MAX);
 }
 
 async fn filters_for_attempts_can_be_combined(kind: StoreKind) {

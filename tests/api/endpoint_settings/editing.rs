@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::webhook::sign::Secret;
 use serde_json::{Value, json};
 
@@ -12,6 +13,9 @@ use crate::service::{HttpResponse, Service, StoreKind};
 
 promises! {
     a_change_based_on_an_outdated_version_is_refused,
+    a_tag_that_a_compressing_proxy_has_changed_still_matches,
+    a_type_that_has_left_the_catalogue_can_stay_but_not_be_added,
+    an_error_in_the_settings_of_a_workspace_causes_no_errors_about_its_plan,
     a_creation_repeated_with_its_idempotency_key_returns_the_same_endpoint,
     an_idempotency_key_is_valid_for_one_workspace_and_one_body,
     an_idempotency_key_does_not_recreate_a_deleted_endpoint,
@@ -47,7 +51,7 @@ async fn a_change_based_on_an_outdated_version_is_refused(kind: StoreKind) {
         ("POST", &finish, ""),
         ("DELETE", &path, ""),
     ] {
-        for stale in [first.as_str(), "\"3\"", "W/\"2\"", "2", "\"1\", \"3\"", ""] {
+        for stale in [first.as_str(), "\"3\"", "W/\"1\"", "\"1-gzip\"", "2", "\"1\", \"3\"", ""] {
             let response = service.send_with(method, path, &if_match(stale), body).await;
             assert!(response.problem().starts_with("412 conflict "), "{method} {stale}: {response:?}");
         }
@@ -61,6 +65,50 @@ async fn a_change_based_on_an_outdated_version_is_refused(kind: StoreKind) {
     assert_eq!(etag(&service.get(&path).await), "\"3\"");
     assert_eq!(service.send_with("PATCH", &path, &if_match("*"), r#"{"lanes":2}"#).await.status, 200);
     assert_eq!(service.send_with("DELETE", &path, &if_match("\"4\""), "").await.status, 204);
+}
+
+async fn a_tag_that_a_compressing_proxy_has_changed_still_matches(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = service.endpoint().await;
+    for (lanes, tag) in [(2, "W/\"1\""), (3, "\"2-gzip\"")] {
+        let body = json!({"lanes": lanes}).to_string();
+        let changed = service.send_with("PATCH", &path, &format!("If-Match: {tag}\r\n"), &body).await;
+        assert_eq!((changed.status, &changed.body["lanes"]), (200, &json!(lanes)), "{tag}");
+    }
+}
+
+async fn a_type_that_has_left_the_catalogue_can_stay_but_not_be_added(kind: StoreKind) {
+    let mut service = Service::start(kind).await;
+    let (path, other) = (service.endpoint().await, service.endpoint().await);
+    let own = json!({"events": ["order.placed", "message.sent"], "conditions": {"order.placed": {"paid": [true]}}});
+    service.patch(&path, &own.to_string()).await;
+    service.address = service.replica(|api| api.event_types = EventTypes::new([])).await;
+    let more =
+        json!({"events": ["contact.created", "order.placed"], "conditions": {"order.placed": {"paid": [false]}}});
+    for patch in [&own, &more] {
+        let planned = json!({"endpoints": [{"id": path.rsplit('/').next(), "body": patch}]});
+        let checked = service.post("/v1/workspaces/acme/check", &planned.to_string()).await.body;
+        assert_eq!(checked["endpoints"][0]["errors"], json!([]));
+        let saved = service.patch(&path, &patch.to_string()).await.body;
+        assert_eq!([&saved["events"], &saved["conditions"]], [&patch["events"], &patch["conditions"]]);
+    }
+    let refused = service.patch(&other, &own.to_string()).await.problem();
+    assert!(refused.starts_with("422 invalid_event_type events: \"order.placed\" is not a known"), "{refused}");
+    let removed = service.patch(&path, r#"{"events": ["*"], "conditions": {"order.placed": null}}"#).await.body;
+    assert_eq!([&removed["events"], &removed["conditions"]], [&json!(["*"]), &json!({})]);
+}
+
+async fn an_error_in_the_settings_of_a_workspace_causes_no_errors_about_its_plan(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let count_errors = async |workspace: Value| {
+        let endpoints = ["https://r.example/", "no URL"].map(|url| json!({"body": {"url": url, "events": ["*"]}}));
+        let planned = json!({"workspace": workspace, "endpoints": endpoints});
+        let checked = service.post("/v1/workspaces/new/check", &planned.to_string()).await.body;
+        [&checked["workspace"], &checked["endpoints"][0], &checked["endpoints"][1]]
+            .map(|result| result["errors"].as_array().unwrap().len())
+    };
+    assert_eq!(count_errors(json!({"plan": "advanced", "notify": ["no address"]})).await, [1, 0, 1]);
+    assert_eq!(count_errors(json!({"plan": "starter"})).await, [0, 1, 1]);
 }
 
 async fn create(service: &Service, path: &str, key: &str, url: &str) -> HttpResponse {

@@ -354,7 +354,7 @@ async fn the_webhook_form_sets_and_removes_the_rate(kind: StoreKind) {
     let edit = format!("{console_path}/edit");
     let form = browser.get(&edit).await;
     assert!(
-        form.text.contains("name=\"rate_events\" type=\"number\" min=\"1\" max=\"100000\" value=\"5\""),
+        form.text.contains("name=\"rate_events\" inputmode=\"numeric\" autocomplete=\"off\" value=\"5\""),
         "{form:?}"
     );
     let removed = [&[("key", "1")], &fields("", "")[..]].concat();

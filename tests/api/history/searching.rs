@@ -213,7 +213,7 @@ async fn a_condition_suggests_recent_values_only_to_those_who_may_read_payloads(
     }
     let hint = |page: &str, field: &str| {
         let hint = page.split_once(&format!("id=\"condition/{field}-hint\">")).unwrap().1.split("</p>").next().unwrap();
-        hint.replace("<code translate=\"no\">", "").replace("</code>", "")
+        hint.replace("\n<p class=\"hint suggested\">", "").replace("<code translate=\"no\">", "").replace("</code>", "")
     };
     let token = service.post("/v1/workspaces/acme/tokens", r#"{"scopes": ["endpoints:write"]}"#).await.body;
     let mut without_payloads = Browser::new(&service);

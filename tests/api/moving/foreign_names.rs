@@ -48,18 +48,20 @@ async fn the_console_shows_wildcards_and_its_form_keeps_them(kind: StoreKind) {
     let save = async |browser: &mut Browser, selected: &str| {
         let form = browser.get(&edit).await;
         let value = |name: &str| form.text.split(&format!("name=\"{name}\" value=\"")).nth(1)?.split('"').next();
-        let (key, others) = (value("key").unwrap(), value("other_events").unwrap());
+        let (key, others) = (value("key").unwrap(), value("other_events").unwrap_or_default());
         let fields = [("key", key), ("url", "https://r.example/"), ("events", selected), ("other_events", others)];
         location(&browser.send(&form, &edit, &fields).await);
         service.get(&endpoint).await.body["events"].take()
     };
-    assert_eq!(save(&mut browser, "message.sent").await, json!(["message.sent", "contact.*", "order.*"]));
+    assert_eq!(save(&mut browser, "message.sent").await, json!(["contact.*", "order.*", "message.sent"]));
     browser.address =
         service.replica(|api| api.event_types = api.event_types.clone().with_unknown(UnknownEventTypes::Accept)).await;
     assert_eq!(save(&mut browser, "*").await, json!(["*", "contact.*", "order.*"]));
     let settings = browser.get(&format!("{page}/settings")).await.text;
     assert!(settings.contains("<li>All events") && settings.contains("<li>order.*"), "{settings}");
     browser.address = service.address;
+    assert_eq!(save(&mut browser, "*").await, json!(["*", "contact.*", "order.*"]), "nothing was changed");
+    service.patch(&endpoint, r#"{"events":["contact.*"]}"#).await;
     assert_eq!(save(&mut browser, "*").await, json!(["*"]), "without unknown types, `*` includes the wildcards");
 }
 

@@ -94,7 +94,11 @@ async fn events_that_conditions_exclude_are_counted_and_all_of_them_are_a_warnin
         let (workspace, endpoint) =
             (WorkspaceId::trusted("acme"), EndpointId::trusted(path.rsplit('/').next().unwrap()));
         let counts = ConditionCounts { matched, excluded };
-        service.store.count_conditions(&[EndpointCounts { workspace, endpoint, counts }]).await.unwrap();
+        service
+            .store
+            .count_conditions(&[EndpointCounts { workspace, endpoint, counts, excluded: Vec::new() }])
+            .await
+            .unwrap();
     };
     let pages = async || {
         let (mut browser, overview) = (Browser::of(&service, "acme", true).await, path.replace("/v1", "/console"));

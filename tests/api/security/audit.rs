@@ -36,7 +36,7 @@ promises! {
 }
 
 /// Operations other than `GET` that leave no entry. They change no settings and show no payloads.
-const NOT_RECORDED: [&str; 10] = [
+const NOT_RECORDED: [&str; 11] = [
     "/v1/workspaces/{workspace}/check",
     "/v1/workspaces/{workspace}/events",
     "/v1/workspaces/{workspace}/endpoints/{endpoint}/match",
@@ -45,6 +45,7 @@ const NOT_RECORDED: [&str; 10] = [
     "/console/demo/receivers/{receiver}",
     "/console/workspaces/{workspace}/endpoints/check",
     "/console/workspaces/{workspace}/endpoints/preview",
+    "/console/workspaces/{workspace}/endpoints/warnings",
     "/console/workspaces/{workspace}/endpoints/match",
     "/console/workspaces/{workspace}/endpoints/{endpoint}/signatures",
 ];

@@ -141,6 +141,7 @@ pub const OPERATIONS: &[Operation] = &[
     of("POST", ADD_FORM, CREATE, Some(EndpointCreated)),
     of("POST", "/console/workspaces/{workspace}/endpoints/check", WRITE, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/preview", WRITE, None),
+    of("POST", "/console/workspaces/{workspace}/endpoints/warnings", WRITE, None),
     of("GET", "/console/workspaces/{workspace}/endpoints/{endpoint}/created", WRITE, None),
     of("POST", "/console/workspaces/{workspace}/endpoints/match", MATCH, None),
     of("POST", EDIT_FORM, WRITE, Some(EndpointChanged)),

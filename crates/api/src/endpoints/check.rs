@@ -118,8 +118,8 @@ impl From<Result<Self, Problem>> for CheckedChange {
 /// Check changes
 ///
 /// Says whether a workspace and its endpoints could be set, created and updated like this, and changes nothing. The
-/// endpoints are checked with the plan in `workspace`, which requires an admin token. No receiver is contacted, so a URL can
-/// still fail its verification later.
+/// endpoints are checked with the plan in `workspace`, which requires an admin token, and with no plan if `workspace` has
+/// errors. No receiver is contacted, so a URL can still fail its verification later.
 ///
 /// A change can also fail later if `lanes` was changed too often, or if something else has changed in between.
 #[utoipa::path(
@@ -165,6 +165,8 @@ impl Service {
             plan.clone_from(&after.plan);
             Ok(CheckedChange { changed: before != Some(after), errors: Vec::new(), warnings })
         });
+        // Settings that are refused do not say which plan will apply.
+        let plan = if matches!(settings, Some(Err(_))) { None } else { Some(plan.as_str()) };
         let updated: BTreeSet<_> = changes.endpoints.iter().filter_map(|it| it.id.as_deref()).collect();
         let is_updated = |id: &&EndpointId| updated.contains(id.as_str());
         let ids: Vec<_> = routing.routes.iter().map(|route| &route.endpoint).filter(is_updated).cloned().collect();
@@ -176,7 +178,7 @@ impl Service {
         let check = |PlannedEndpoint { id, body }: PlannedEndpoint| {
             let find = |id| stored.iter().find(|it| it.id.as_str() == id).ok_or_else(Problem::no_endpoint);
             let before = id.as_deref().map(find).transpose()?.map(|endpoint| &endpoint.config);
-            self.check_endpoint(caller, &plan, before, &body, &mut totals, &mut taken)
+            self.check_endpoint(caller, plan, before, &body, &mut totals, &mut taken)
         };
         let endpoints = changes.endpoints.into_iter().map(check).map(CheckedChange::from).collect();
         Ok(CheckedChanges {
@@ -210,18 +212,18 @@ impl Service {
         Some(format!("this pauses {endpoints}, and new events are discarded: {}", problem.sentence()))
     }
 
-    /// Makes the checks of a request that creates or updates an endpoint, and those of the store.
+    /// Makes the checks of a request that creates or updates an endpoint, and those of the store. Without a plan, it leaves
+    /// out those that depend on one.
     fn check_endpoint(
         &self,
         caller: &Caller,
-        plan: &str,
+        mut plan: Option<&str>,
         before: Option<&Config>,
         Fields(json): &Fields,
         totals: &mut Totals,
         taken_external_ids: &mut BTreeSet<String>,
     ) -> Result<CheckedChange, Problem> {
         let json = json.get().as_bytes();
-        let mut ignores_plan = false;
         let mut warnings = Vec::new();
         let after = match before.cloned() {
             None => {
@@ -229,9 +231,11 @@ impl Service {
                 super::destination::authorize(caller)?;
                 create.import().authorize(caller)?;
                 warnings.extend(create.import().warnings());
-                ignores_plan = create.ignore_plan;
+                if create.ignore_plan {
+                    plan = None;
+                }
                 let config = self.new_config(create)?;
-                if !ignores_plan {
+                if let Some(plan) = plan {
                     self.check_plan(plan)?;
                 }
                 config
@@ -240,7 +244,7 @@ impl Service {
                 let patch: Patch = body::parse(json)?;
                 patch.import().authorize(caller)?;
                 warnings.extend(patch.import().warnings());
-                self.parse_patch(&patch)?;
+                self.parse_patch(&patch, Some(&config))?;
                 Settings::change(self, caller, &mut config, &patch, self.now_ms())?;
                 config
             }
@@ -248,7 +252,7 @@ impl Service {
         if before == Some(&after) {
             return Ok(CheckedChange::default());
         }
-        if !ignores_plan {
+        if let Some(plan) = plan {
             self.check_event_types(plan, before.map_or(&[], |config| &config.events), &after.events)?;
         }
         let size = |config: &Config| config.conditions.size() as u64;

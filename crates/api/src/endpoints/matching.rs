@@ -1,12 +1,13 @@
 //! Tries a condition on recent events, before it is set.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::process::clock::rfc3339;
+use recadero_core::routing::categories::Category;
 use recadero_core::routing::conditions::{Content, Pattern, PatternJson};
 use recadero_core::store::queued_event::QueuedEvent;
 use serde::{Deserialize, Serialize};
@@ -44,6 +45,9 @@ pub struct TrialView {
     matched: usize,
     /// The last events of the type, newest first, at most 50.
     data: Vec<TriedEvent>,
+    /// Values of the events of the type that the endpoint's conditions have excluded in the last 24 hours, by path. Such events
+    /// cannot be tried. Only a few values of the message type, channel, sender and tag, and of who closed a conversation, are known.
+    excluded_values: BTreeMap<String, Vec<String>>,
 }
 
 /// An event that a condition was tried on.
@@ -86,7 +90,13 @@ pub async fn try_condition(
     let event_type = fields::known_event_type(&service.event_types, "event_type", &trial.event_type)?;
     let pattern = fields::pattern("pattern", &trial.pattern)?;
     let data = service.try_condition(&at.workspace, Some(&at.endpoint), &event_type, Some(&pattern)).await?;
-    Ok(Json(TrialView { matched: data.iter().filter(|event| event.matches).count(), data }))
+    let mut excluded_values: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for category in service.excluded_categories(&at.workspace, &at.endpoint).await? {
+        if category.event_type == event_type {
+            excluded_values.entry(category.field.path().join(".")).or_default().push(category.value);
+        }
+    }
+    Ok(Json(TrialView { matched: data.iter().filter(|event| event.matches).count(), data, excluded_values }))
 }
 
 impl Service {
@@ -107,6 +117,18 @@ impl Service {
             event_id: event.id,
         });
         Ok(tried.collect())
+    }
+
+    /// The categories of the events that an endpoint's conditions have excluded in the last 24 hours, the latest hour first.
+    pub async fn excluded_categories(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+    ) -> Result<Vec<Category>, Problem> {
+        let hours = self.store.condition_hours(workspace, endpoint).await?;
+        let mut seen = BTreeSet::new();
+        let categories = hours.into_iter().rev().flat_map(|hour| hour.excluded);
+        Ok(categories.filter(|category| seen.insert(category.to_line())).collect())
     }
 
     /// The last events of these types whose payloads are kept, newest first. Events of `endpoint` are always among them.

@@ -23,8 +23,9 @@ impl Service {
                 let detail = format!(
                     "the conditions of all endpoints of the workspace would have more than {WORKSPACE_CONDITIONS_BYTES_MAX} bytes"
                 );
-                Err(Problem::with_field(Code::LimitReached, "conditions", &detail)
-                    .with_reason(ProblemReason::InvalidCondition { problem: detail }))
+                Err(Problem::with_field(Code::LimitReached, "conditions", detail).with_reason(
+                    ProblemReason::WorkspaceConditionsTooLarge { bytes_max: WORKSPACE_CONDITIONS_BYTES_MAX },
+                ))
             }
             PutResult::Draining => {
                 let changed =

@@ -22,7 +22,7 @@ pub(super) enum Target {
     /// One that is created, from the defaults.
     New,
     Stored,
-    /// One that has not been read yet. The defaults stand in for it, and checks that depend on it are left out.
+    /// One of which only the event types are known. The defaults stand in for the rest, and checks that depend on it are left out.
     Unknown,
 }
 
@@ -59,14 +59,16 @@ impl Settings {
         if let Some(url) = url {
             config.change_url(errors.check(fields::url(&service.guard, url)));
         }
+        let with_conditions = config.conditions.iter().map(|(event_type, _)| event_type);
+        let named_types: Vec<_> = config.events.iter().chain(with_conditions).cloned().collect();
         if let Some(events) = events {
-            config.events = errors.check(fields::events(&service.event_types, events.clone()));
+            config.events = errors.check(fields::events(&service.event_types, &config.events, events.clone()));
         }
         match conditions {
             None => {}
             Some(None) => config.conditions = Conditions::default(),
             Some(Some(change)) => {
-                let change = errors.check(fields::conditions(&service.event_types, change.clone()));
+                let change = errors.check(fields::conditions(&service.event_types, &named_types, change.clone()));
                 if target != Target::Unknown {
                     config.conditions = errors.check(fields::merge_conditions(&config.conditions, &change));
                 }

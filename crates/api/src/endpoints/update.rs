@@ -24,6 +24,8 @@ use crate::{Caller, Problem, Service, UrlAccess, audit, problem};
 /// With an admin token, `external_id` and the secrets can be set as in an import, and there is no challenge then. A different
 /// `secret` replaces the active ones at once.
 ///
+/// An event type that the endpoint has can stay in `events` and `conditions`, even if it has left the catalogue.
+///
 /// Null resets an optional setting, but `lanes`, `ed25519` and `recover` cannot be null. A new `url` also applies to
 /// the events that already wait. It needs verification even if only its path or query differs; if that fails, the
 /// response is 422 `unverified_url`, and nothing is saved. The URL of an endpoint that is still `unverified` can be
@@ -68,17 +70,21 @@ pub async fn patch(
     Ok(changed)
 }
 
-/// What a valid patch says about any endpoint.
+/// What a valid patch says.
 pub struct Parsed {
-    /// The event types that it subscribes to. Empty if it does not change them.
+    /// The event types that the endpoint then subscribes to.
     events: Vec<EventType>,
 }
 
 impl Service {
-    /// Checks a patch without regard to the endpoint.
-    pub fn parse_patch(&self, patch: &Patch) -> Result<Parsed, Problem> {
+    /// Checks a patch without regard to the endpoint, except that it may keep the event types of the `current` configuration.
+    pub fn parse_patch(&self, patch: &Patch, current: Option<&Config>) -> Result<Parsed, Problem> {
         let now_ms = self.now_ms();
         let mut config = Config::initial(String::new(), Vec::new(), now_ms);
+        if let Some(current) = current {
+            config.events.clone_from(&current.events);
+            config.conditions.clone_from(&current.conditions);
+        }
         Settings::apply(self, &mut config, patch, Target::Unknown, now_ms)?;
         Ok(Parsed { events: config.events })
     }
@@ -92,7 +98,9 @@ impl Service {
         known: &IfMatch,
         patch: Patch,
     ) -> Result<Endpoint, Problem> {
-        let parsed = self.parse_patch(&patch)?;
+        let names_types = patch.events.is_some() || patch.conditions.is_some();
+        let current = if names_types { self.store.endpoint(workspace, id).await? } else { None };
+        let parsed = self.parse_patch(&patch, current.as_ref().map(|endpoint| &endpoint.config))?;
         self.require_event_types(workspace, Some(id), &parsed.events).await?;
         let new_url = if patch.import().fields().is_empty() { NewUrl::Challenged } else { NewUrl::Trusted };
         let edit = |config: &mut Config, now_ms| {

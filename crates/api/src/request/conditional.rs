@@ -4,6 +4,9 @@
 //! The tag of an endpoint is the version of its configuration. Its backlog and last attempt do not change the tag: no
 //! client can overwrite them. If the tag does not match, the response is 412, as in RFC 9110, with the code `conflict`.
 //!
+//! A proxy that compresses a response changes its tag: nginx makes it `W/"1"`, and Apache `"1-gzip"`. Such a tag still names
+//! the version, so it matches, although RFC 9110 asks for a strong comparison.
+//!
 //! `If-None-Match: *` does the same for two clients that create a workspace.
 
 use std::convert::Infallible;
@@ -41,8 +44,7 @@ impl IfMatch {
     /// Returns an error unless the version matches.
     pub fn check(&self, version: u64) -> Result<(), Problem> {
         let Some(known) = &self.0 else { return Ok(()) };
-        let tag = tag(version);
-        let matches = known.split(',').map(str::trim).any(|known| known == "*" || known == tag);
+        let matches = known.split(',').map(str::trim).any(|known| known == "*" || version_of(known) == Some(version));
         if matches { Ok(()) } else { Err(self.stale()) }
     }
 
@@ -106,6 +108,14 @@ impl<T: Serialize> IntoResponse for Tagged<T> {
         let tag = HeaderValue::from_str(&tag(self.version)).expect("digits and quotes");
         ([(HeaderName::from_static("etag"), tag)], Json(self.body)).into_response()
     }
+}
+
+/// The version in a tag, which a proxy may have changed.
+fn version_of(tag: &str) -> Option<u64> {
+    let quoted = tag.strip_prefix("W/").unwrap_or(tag);
+    let text = quoted.strip_prefix('"')?.strip_suffix('"')?;
+    let version = text.split_once('-').map_or(text, |(version, _encoding)| version);
+    version.parse().ok()
 }
 
 fn tag(version: u64) -> String {

@@ -117,8 +117,8 @@ pub fn url_in(field: &str, guard: &Guard, text: &str) -> Result<String, Problem>
 }
 
 /// Checks a subscription: accepted event types and wildcards, or `*`. That stands alone, unless the others add unknown types
-/// to it. Removes duplicates.
-pub fn events(types: &EventTypes, names: Vec<String>) -> Result<Vec<EventType>, Problem> {
+/// to it. Removes duplicates. What the `current` subscription has stays valid, even if the catalogue has changed.
+pub fn events(types: &EventTypes, current: &[EventType], names: Vec<String>) -> Result<Vec<EventType>, Problem> {
     if names.is_empty() {
         return Err(invalid("events", "is empty; list at least one event type, or [\"*\"] for all")
             .with_reason(ProblemReason::NoEventTypes));
@@ -127,12 +127,15 @@ pub fn events(types: &EventTypes, names: Vec<String>) -> Result<Vec<EventType>, 
         return Err(invalid("events", format!("has {} event types; the maximum is {EVENTS_MAX}", names.len()))
             .with_reason(ProblemReason::TooManyEventTypes { limit: EVENTS_MAX }));
     }
+    if current.iter().map(EventType::as_str).eq(names.iter().map(String::as_str)) {
+        return Ok(current.to_vec());
+    }
     let names = without_duplicates(names.iter().map(|name| spelling(types, name)).collect());
     let adds_to_all = |name: &String| name == ALL_EVENTS || types.accepts_unknown() && !types.contains(name);
     if names.iter().any(|name| name == ALL_EVENTS) && !names.iter().all(adds_to_all) {
         return Err(invalid("events", "\"*\" means all event types; list it alone"));
     }
-    names.iter().map(|name| type_or_wildcard(types, "events", name)).collect()
+    names.iter().map(|name| type_or_wildcard(types, current, "events", name)).collect()
 }
 
 /// A type or a wildcard as the installation spells it.
@@ -141,7 +144,11 @@ fn spelling(types: &EventTypes, name: &str) -> String {
     known.or_else(|| no_effect::spelling(&clean(name), types)).unwrap_or_else(|| clean(name).into_owned())
 }
 
-fn type_or_wildcard(types: &EventTypes, field: &str, name: &str) -> Result<EventType, Problem> {
+/// `present` are the types that the endpoint names already.
+fn type_or_wildcard(types: &EventTypes, present: &[EventType], field: &str, name: &str) -> Result<EventType, Problem> {
+    if let Some(event_type) = present.iter().find(|event_type| event_type.as_str() == name) {
+        return Ok(event_type.clone());
+    }
     match parse_wildcard(name) {
         Some(wildcard) => Ok(wildcard),
         None if name == ALL_EVENTS => Ok(EventType::trusted(ALL_EVENTS)),
@@ -151,7 +158,7 @@ fn type_or_wildcard(types: &EventTypes, field: &str, name: &str) -> Result<Event
 
 /// What is valid but probably a mistake in the subscriptions and conditions of an endpoint.
 pub fn warnings(types: &EventTypes, events: &[EventType], conditions: &Conditions) -> Vec<String> {
-    let paths = conditions.unknown_paths(types).map(|unknown| unknown.to_string());
+    let paths = conditions.warnings(types).map(|warning| warning.to_string());
     paths.chain(no_effect::find(events, conditions, types).iter().map(ToString::to_string)).collect()
 }
 
@@ -174,19 +181,21 @@ pub fn pattern(field: &str, json: &PatternJson) -> Result<Pattern, Problem> {
 }
 
 fn invalid_pattern(field: &str, error: &PatternError) -> Problem {
-    invalid(field, error).with_reason(ProblemReason::InvalidCondition { problem: error.to_string() })
+    invalid(field, error).with_reason(ProblemReason::InvalidCondition(error.clone()))
 }
 
 /// A checked change of conditions: the pattern of each event type, or `None` to remove it.
 pub type ConditionChange = Vec<(EventType, Option<Pattern>)>;
 
-/// Checks a change of conditions: the pattern of each event type or wildcard, or null to remove it.
+/// Checks a change of conditions: the pattern of each event type or wildcard, or null to remove it. `present` are the types
+/// that the endpoint names already, which may have left the catalogue.
 pub fn conditions(
     types: &EventTypes,
+    present: &[EventType],
     change: BTreeMap<String, Option<PatternJson>>,
 ) -> Result<ConditionChange, Problem> {
     let condition = |(name, json): (String, Option<PatternJson>)| {
-        let event_type = type_or_wildcard(types, "conditions", &spelling(types, &name))?;
+        let event_type = type_or_wildcard(types, present, "conditions", &spelling(types, &name))?;
         let pattern = json.map(|json| Pattern::parse(json.as_str())).transpose();
         Ok((event_type, pattern.map_err(|error| invalid_pattern(&format!("conditions.{name}"), &error))?))
     };
@@ -213,7 +222,7 @@ pub fn merge_conditions(current: &Conditions, change: &[(EventType, Option<Patte
         bytes if bytes <= PATTERN_BYTES_MAX => Ok(conditions),
         bytes => {
             let problem = format!("have {bytes} bytes together; the maximum is {PATTERN_BYTES_MAX}");
-            Err(invalid("conditions", &problem).with_reason(ProblemReason::InvalidCondition { problem }))
+            Err(invalid("conditions", problem).with_reason(ProblemReason::ConditionsTooLarge { bytes }))
         }
     }
 }

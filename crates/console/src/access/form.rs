@@ -55,8 +55,12 @@ impl FormData {
 
     /// The value of a field that may begin or end with any character other than white space.
     pub fn secret(&self, name: &str) -> &str {
-        let field = self.0.iter().find(|(field, _)| field == name);
-        field.map_or("", |(_, value)| value.trim())
+        self.exact(name).trim()
+    }
+
+    /// The value of a field as it was typed. A password can begin or end with a space.
+    pub fn exact(&self, name: &str) -> &str {
+        self.0.iter().find(|(field, _)| field == name).map_or("", |(_, value)| value)
     }
 
     /// All values of a field, such as the selected checkboxes.

@@ -13,13 +13,13 @@ use recadero_api::{Code, Problem, ProblemReason, Service};
 
 use super::form::{CSRF, FormData, Submission, require_same_origin, wrong_session};
 use super::platform_sign_in;
-use crate::layout::problem;
 use crate::layout::request_context::RequestContext;
+use crate::layout::{error_page, problem};
 use crate::page_not_found;
 
 /// The forms that reach their handler even if a page of another session has sent them. Each handler takes a [`Submission`].
 /// The origin, the scopes and the workspace are checked as for any form.
-const FORMS_THAT_KEEP_INPUT: [&str; 8] = [
+const FORMS_THAT_KEEP_INPUT: [&str; 9] = [
     // These return with their input.
     "/console/workspaces/{workspace}/endpoints/new",
     "/console/workspaces/{workspace}/endpoints/{endpoint}/edit",
@@ -29,6 +29,7 @@ const FORMS_THAT_KEEP_INPUT: [&str; 8] = [
     "/console/workspaces/{workspace}/endpoints/check",
     "/console/workspaces/{workspace}/endpoints/preview",
     "/console/workspaces/{workspace}/endpoints/match",
+    "/console/workspaces/{workspace}/endpoints/warnings",
     "/console/workspaces/{workspace}/endpoints/{endpoint}/signatures",
 ];
 
@@ -45,7 +46,11 @@ pub async fn admit(
     if let Some(redirect) = redirect_to_platform(&context, &request) {
         return redirect;
     }
-    let Some(session) = &context.session else { return redirect_to_sign_in(&context) };
+    let Some(session) = &context.session else {
+        let has_input =
+            !request.method().is_safe() && !context.is_htmx && FORMS_THAT_KEEP_INPUT.contains(&path.as_str());
+        return if has_input { ask_to_send_again(context) } else { redirect_to_sign_in(&context) };
+    };
     let Some(operation) = Operation::find(request.method(), path.as_str()) else {
         return page_not_found().into_response();
     };
@@ -84,6 +89,12 @@ fn redirect_to_platform(context: &RequestContext, request: &Request) -> Option<R
         return None;
     }
     Some(Redirect::to(platform_sign_in::url(context, &page)?.as_str()).into_response())
+}
+
+/// After a redirect, the browser would forget the form's input. On this page, *Reload* sends it again.
+fn ask_to_send_again(context: RequestContext) -> Response {
+    let problem = problem::new(Code::Unauthorized, ProblemReason::FormWithoutSession);
+    error_page::page(&context.repeating_on_reload(), &problem)
 }
 
 /// Redirects to the sign-in page, which leads back to the requested page. A background request gets 401 instead, so that its

@@ -27,6 +27,8 @@ pub struct Page {
     pub texts: &'static Texts,
     /// The workspace that the page belongs to. Its title and breadcrumbs name it.
     pub workspace: Option<WorkspaceName>,
+    /// Where the page's form is posted, if the language button sends it.
+    pub form: Option<String>,
 }
 
 /// How a page names its workspace.
@@ -67,7 +69,12 @@ impl Page {
 
     pub fn of(context: RequestContext) -> Self {
         let texts = Texts::of_console(context.locale, context.options.spanish, context.options.vocabulary);
-        Self { texts, context, workspace: None }
+        Self { texts, context, workspace: None, form: None }
+    }
+
+    /// The page with a long form, whose id is `page-form`. Its handler must ask [`super::language::is_requested_by_form`].
+    pub fn with_form(self, action: String) -> Self {
+        Self { form: Some(action), ..self }
     }
 
     /// The page as one of a workspace.

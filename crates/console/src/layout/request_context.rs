@@ -151,6 +151,11 @@ impl RequestContext {
         (self.is_form && self.path.starts_with(&*self.base)).then_some(self.path.as_str())
     }
 
+    /// The context of a page on which *Reload* sends the form again, instead of opening the form's page.
+    pub fn repeating_on_reload(self) -> Self {
+        Self { is_form: false, ..self }
+    }
+
     /// The session that the browser sent, not one that a demo has just opened.
     pub fn own_session(&self) -> Option<&Session> {
         self.session.as_ref().filter(|_| self.demo_session.is_none())

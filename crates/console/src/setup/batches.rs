@@ -1,7 +1,7 @@
 //! The setting `batch` in the form of a webhook.
 
 use recadero_api::setup::batch::BatchChange;
-use recadero_core::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
+use recadero_core::attempts::batch::BatchLimits;
 
 use crate::access::form::FormData;
 use crate::texts::{Text, Texts};
@@ -22,7 +22,6 @@ pub struct BatchValues {
 pub struct LimitInput<'a> {
     pub name: &'static str,
     pub label: Text,
-    pub max: u32,
     pub value: &'a str,
 }
 
@@ -38,10 +37,10 @@ impl BatchValues {
     }
 
     pub fn inputs(&self, texts: &Texts) -> [LimitInput<'_>; 2] {
-        let input = |name, label, max, value| LimitInput { name, label, max, value };
+        let input = |name, label, value| LimitInput { name, label, value };
         [
-            input(MAX_EVENTS, texts.batches.max_events, BATCH_EVENTS_MAX.into(), self.max_events.as_str()),
-            input(MAX_BYTES, texts.batches.max_bytes, BATCH_BYTES_MAX, self.max_bytes.as_str()),
+            input(MAX_EVENTS, texts.batches.max_events, self.max_events.as_str()),
+            input(MAX_BYTES, texts.batches.max_bytes, self.max_bytes.as_str()),
         ]
     }
 

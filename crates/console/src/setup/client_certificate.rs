@@ -46,23 +46,22 @@ impl CertificateValues {
 
     /// What the endpoint has once the form is saved: the subject of the current certificate, a new one, or nothing.
     pub fn summary(&self) -> &str {
-        if self.is_removed {
-            ""
-        } else if self.certificate.is_empty() {
-            self.current.as_deref().unwrap_or_default()
-        } else {
+        if !self.certificate.is_empty() {
             &self.certificate
+        } else if self.is_removed {
+            ""
+        } else {
+            self.current.as_deref().unwrap_or_default()
         }
     }
 
-    /// Returns `None` if the certificate stays as it is, and `Some(None)` if it is removed.
+    /// Returns `None` if the certificate stays as it is, and `Some(None)` if it is removed without a replacement.
     pub fn to_change(&self) -> Option<Option<CertificateChange>> {
         let key = Some(self.private_key.clone()).filter(|key| !key.is_empty());
-        match self.is_removed {
-            true => Some(None),
-            false if self.certificate.is_empty() && key.is_none() => None,
-            false => Some(Some(CertificateChange::new(self.certificate.clone(), key))),
+        if self.certificate.is_empty() && key.is_none() {
+            return self.is_removed.then_some(None);
         }
+        Some(Some(CertificateChange::new(self.certificate.clone(), key)))
     }
 }
 

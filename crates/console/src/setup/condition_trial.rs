@@ -11,13 +11,14 @@ use recadero_api::endpoints::matching::matches;
 use recadero_api::request::fields;
 use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
-use recadero_core::ids::EventId;
+use recadero_core::ids::{EndpointId, EventId};
 use recadero_core::parsing::text::one_line;
 use recadero_core::routing::conditions::Pattern;
 use recadero_core::store::queued_event::QueuedEvent;
 use serde_json::Value;
 
 use super::endpoint_form::conditions::{ConditionForm, usual_paths, value_at};
+use super::exclusions::excluded_values;
 use crate::access::form::Submission;
 use crate::events::contacts;
 use crate::layout::page::{Breadcrumb, Page, show};
@@ -40,6 +41,8 @@ struct Trial {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     result: String,
+    /// What the events of the type had that the webhook's saved conditions have excluded.
+    excluded: Option<String>,
     events: Vec<TriedEvent>,
 }
 
@@ -89,13 +92,30 @@ async fn try_condition(
     let texts = page.texts;
     let pattern = ConditionForm::from_form(&service.event_types, &form).to_pattern(&event_type);
     let pattern = pattern.and_then(|it| it.map(|it| fields::pattern("try", &it)).transpose());
+    let mut endpoint = None;
+    if !form.get("endpoint").is_empty() {
+        let id = EndpointId::trusted(form.get("endpoint"));
+        endpoint = Some(service.endpoint_for(page.url_access(), &workspace, &id).await?.id);
+    }
+    let mut has_excluded = false;
+    let mut categories = Vec::new();
+    if let Some(endpoint) = &endpoint {
+        has_excluded = service.condition_counts(&workspace, endpoint).await?.excluded > 0;
+        categories = service.excluded_categories(&workspace, endpoint).await?;
+        categories.retain(|category| category.event_type == event_type);
+    }
     let (result, events) = match pattern {
         Err(problem) => (explain(texts, &problem).text, Vec::new()),
         Ok(pattern) => {
-            let recent = service.recent_events(&workspace, None, std::slice::from_ref(&event_type)).await?;
+            let recent =
+                service.recent_events(&workspace, endpoint.as_ref(), std::slice::from_ref(&event_type)).await?;
             let tried: Vec<_> = recent.iter().map(|event| TriedEvent::new(texts, event, pattern.as_ref())).collect();
             let matched = tried.iter().filter(|event| event.is_match).count();
-            ((texts.conditions.tried)(matched, tried.len()), tried)
+            if tried.is_empty() && has_excluded {
+                (texts.conditions.only_excluded.to_owned(), tried)
+            } else {
+                ((texts.conditions.tried)(matched, tried.len()), tried)
+            }
         }
     };
     Ok(show(&Trial {
@@ -106,6 +126,7 @@ async fn try_condition(
         ))]),
         texts,
         result,
+        excluded: excluded_values(texts, &categories),
         events,
         page,
     }))

@@ -1,6 +1,7 @@
 //! The form that adds or edits a webhook. It validates with the rules of the API, and checks the URL as the user types.
 //!
 //! A form that cannot be saved returns with its input, also if its session was replaced or somebody else has saved the webhook.
+//! So does one that the language button has sent.
 
 use std::fmt;
 use std::sync::Arc;
@@ -41,11 +42,13 @@ use self::suggestions::Suggestions;
 use super::after_last_attempt::AfterLastAttempt;
 use super::chat::{ChatValues, Preview};
 use super::client_certificate::CertificateFields;
+use super::condition_warnings::FormWarnings;
 use super::local_url::{self, LocalUrl};
 use super::new_endpoint;
 use super::receiver_auth::AuthFields;
 use crate::access::form::{FormData, Submission};
 use crate::layout::flash::Flash;
+use crate::layout::language;
 use crate::layout::page::{Breadcrumb, Page, show, show_as};
 use crate::layout::problem::{self, explain};
 use crate::texts::{Text, Texts};
@@ -77,23 +80,20 @@ struct Form {
     /// The time limit of an attempt.
     timeout: String,
     timeout_hint: String,
-    timeout_seconds_max: u64,
     /// Where the form is posted.
     action: String,
     cancel: String,
-    check: String,
-    /// Where a condition is tried.
-    trial: String,
+    /// The path below which parts of the form are checked and loaded.
+    endpoints: String,
     preview: Preview,
-    preview_path: String,
     key: FormKey,
     fields: Fields,
     has_all_events: bool,
     other_events: Option<String>,
+    /// The types that the webhook subscribes to, and that have left the catalogue.
+    retired_events: Vec<String>,
     subjects: Vec<Subject>,
     is_long_catalogue: bool,
-    /// Where the options of a type are loaded from, if the catalogue is long.
-    options: String,
     local: Option<LocalUrl>,
     moving: Option<Question>,
     /// The workspace's plan, which may lack some event types.
@@ -108,6 +108,7 @@ struct Form {
     can_recover: bool,
     recovers_by_default: bool,
     suggestions: Suggestions,
+    warnings: FormWarnings,
     refusal: Refusal,
     errors: FormErrors,
 }
@@ -135,10 +136,11 @@ impl Form {
 struct TypeOptions {
     page: Page,
     texts: &'static Texts,
-    trial: String,
+    endpoints: String,
     choice: Choice,
     fields: Fields,
     suggestions: Suggestions,
+    warnings: FormWarnings,
     errors: FormErrors,
 }
 
@@ -215,12 +217,17 @@ async fn add(
         let refusal = Refusal::of_outdated(page.texts, &mut fields, is_of_other_session);
         return show_add_form(&service, page, &workspace, fields, idempotency_key, refusal).await;
     }
+    if language::is_requested_by_form(&page) {
+        let refusal = Refusal::of_other_language(page.texts, &fields);
+        return show_add_form(&service, page, &workspace, fields, idempotency_key, refusal).await;
+    }
     let mut errors = Errors::default();
     errors.check(local_url::check_name(&service, &fields.url));
     if fields.chat.is_asked {
         errors.check(Err::<(), _>(problem::with_field(Code::InvalidBody, "format", ProblemReason::FormatNotChosen)));
     }
-    let create = Create::from(fields.to_patch(can_recover(&service) || fields.recover, &mut errors));
+    let create =
+        Create::from(fields.to_patch(&Fields::default(), can_recover(&service) || fields.recover, &mut errors));
     let created = match errors.finish() {
         Ok(()) => {
             let key = IdempotencyKey(Some(idempotency_key.clone()));
@@ -286,7 +293,8 @@ async fn edit(
     let version: u64 = form.get("key").parse().unwrap_or_default();
     let mut is_overtaken = version != current.version;
     let mut problem = None;
-    if !is_of_other_session && !is_overtaken {
+    let is_translated = language::is_requested_by_form(&page);
+    if !is_of_other_session && !is_overtaken && !is_translated {
         match save(&service, &caller, &change, &at, &fields, &current).await {
             Ok(()) if still_needs_other_url(&service, &page, &at).await => {
                 let test = format!("{}/test", endpoint_path(&at));
@@ -305,7 +313,10 @@ async fn edit(
     let mut fields = fields.with_current_secrets(&current);
     let mut refusal = match problem {
         Some(problem) => Refusal::of_problem(page.texts, &fields, problem),
-        None => Refusal::of_outdated(page.texts, &mut fields, is_of_other_session),
+        None if is_of_other_session || is_overtaken => {
+            Refusal::of_outdated(page.texts, &mut fields, is_of_other_session)
+        }
+        None => Refusal::of_other_language(page.texts, &fields),
     };
     if is_overtaken {
         let saved = Fields::from_config(&service.event_types, &current);
@@ -327,13 +338,14 @@ async fn save(
 ) -> Result<(), Problem> {
     let mut errors = Errors::default();
     errors.check(local_url::check_name(service, &fields.url));
-    let mut patch = fields.to_patch(can_recover(service), &mut errors);
+    let saved = Fields::from_config(&service.event_types, current);
+    let mut patch = fields.to_patch(&saved, can_recover(service), &mut errors);
     if fields.move_answer == Some(Answer::Remove)
         && let Some(credentials) = patch.moving_credentials(current)
     {
         patch.remove_credentials(credentials);
     }
-    errors.finish().map_err(|problem| with_errors_of(problem, service.parse_patch(&patch)))?;
+    errors.finish().map_err(|problem| with_errors_of(problem, service.parse_patch(&patch, Some(current))))?;
     let known = IfMatch::version(current.version);
     change
         .make(service, &at.workspace, service.update_endpoint(caller, &at.workspace, &at.endpoint, &known, patch))
@@ -403,10 +415,11 @@ async fn show_options(
     let choice = choices.find(|choice| Some(choice.event_type.as_str()) == params.get("event_type"));
     Ok(show(&TypeOptions {
         texts,
-        trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
+        endpoints: format!("{}/workspaces/{workspace}/endpoints", page.base()),
         choice: choice.ok_or_else(crate::page_not_found)?.with_sample(types),
         fields: Fields { conditions: ConditionForm::of(types, &Conditions::default()), ..Fields::default() },
         suggestions: Suggestions::find(&service, &page, &workspace, None).await,
+        warnings: FormWarnings::default(),
         errors: FormErrors::default(),
         page,
     }))
@@ -501,16 +514,13 @@ async fn show_form(
         success_hint: service.policy.endpoint_success.then_some(success_hint),
         timeout: duration(timeout),
         timeout_hint: (texts.endpoint_form.timeout_hint)(&duration(service.policy.timeout), longest.as_secs()),
-        timeout_seconds_max: longest.as_secs(),
-        check: format!("{}/workspaces/{workspace}/endpoints/check", page.base()),
-        trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
+        endpoints: format!("{}/workspaces/{workspace}/endpoints", page.base()),
         preview: Preview::of(service, texts, workspace, fields.chat.clone(), &fields.events).await?,
-        preview_path: format!("{}/workspaces/{workspace}/endpoints/preview", page.base()),
         has_all_events: fields.events.iter().any(|event| event == ALL_EVENTS),
         other_events: fields.other_events(types, &wildcards),
+        retired_events: fields.retired_events(types),
         subjects,
         is_long_catalogue,
-        options: format!("{}/workspaces/{workspace}/endpoints/options", page.base()),
         local: LocalUrl::find(service, texts, workspace, &fields.url).await?,
         moving,
         plan,
@@ -524,12 +534,13 @@ async fn show_form(
         recovers_by_default: service.policy.recover_by_default,
         errors: problem.map(|problem| FormErrors::new(texts, &service.event_types, problem)).unwrap_or_default(),
         suggestions: Suggestions::find(service, &page, workspace, key.endpoint()).await,
+        warnings: FormWarnings::find(texts, types, &fields.conditions),
+        page: page.with_form(action.clone()),
         refusal,
         action,
         cancel,
         key,
         fields,
-        page,
     };
     Ok(show_as(status, &form))
 }

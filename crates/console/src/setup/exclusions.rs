@@ -1,12 +1,20 @@
 //! How many events the conditions of a webhook have excluded. Such events are in no list, so this is their only trace.
 
+use std::collections::BTreeMap;
+
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
+use recadero_core::routing::categories::Category;
 use recadero_core::store::records::Endpoint;
 
+use super::endpoint_form::conditions::category_label;
 use crate::layout::page::Page;
+use crate::texts::Texts;
+
+/// The number of values that are named of a field.
+const VALUES_MAX: usize = 4;
 
 /// A part of a page.
 #[derive(Template)]
@@ -14,6 +22,8 @@ use crate::layout::page::Page;
 pub struct Exclusions {
     text: String,
     pub is_warning: bool,
+    /// What the events had, if all were excluded.
+    values: Option<String>,
     /// The path and the text of a link to the conditions.
     link: Option<(String, &'static str)>,
 }
@@ -38,11 +48,28 @@ impl Exclusions {
         };
         let path = format!("{}/workspaces/{workspace}/endpoints/{}/settings", page.base(), endpoint.id);
         let link = has_conditions.then_some((path, texts.review));
-        Ok((counts.excluded > 0).then_some(Self { text, is_warning, link }))
+        let mut values = None;
+        if is_warning && page.may_read_payloads() {
+            values = excluded_values(page.texts, &service.excluded_categories(workspace, &endpoint.id).await?);
+        }
+        Ok((counts.excluded > 0).then_some(Self { text, is_warning, values, link }))
     }
 
     /// The same for a place next to the conditions.
     pub fn without_link(self) -> Self {
         Self { link: None, ..self }
     }
+}
+
+/// A sentence with the values that excluded events had in each field. `None` if none is known.
+pub fn excluded_values(texts: &Texts, categories: &[Category]) -> Option<String> {
+    let mut by_label: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for category in categories {
+        let values = by_label.entry(category_label(texts, category.field)).or_default();
+        if values.len() < VALUES_MAX && !values.contains(&category.value.as_str()) {
+            values.push(&category.value);
+        }
+    }
+    let fields: Vec<_> = by_label.iter().map(|(label, values)| format!("{} ({label})", values.join(", "))).collect();
+    (!fields.is_empty()).then(|| format!("{} {}.", texts.conditions.in_excluded_events, fields.join("; ")))
 }

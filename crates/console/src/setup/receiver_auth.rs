@@ -38,32 +38,47 @@ impl AuthValues {
         Self {
             kind: value("auth_type"),
             username: value("auth_username"),
-            password: form.secret("auth_password").to_owned(),
+            password: form.exact("auth_password").to_owned(),
             token_url: value("auth_token_url"),
             client_id: value("auth_client_id"),
-            client_secret: form.secret("auth_client_secret").to_owned(),
+            client_secret: form.exact("auth_client_secret").to_owned(),
             scope: value("auth_scope"),
             params: value("auth_params"),
             client_auth: if form.get("auth_client_auth") == "post" { ClientAuth::Post } else { ClientAuth::Basic },
         }
     }
 
+    /// The values that a browser sends if nothing is changed.
     pub fn from_auth(auth: Option<&ReceiverAuth>) -> Self {
+        let value = |text: &str| trim(text).to_owned();
         match auth.cloned() {
             None => Self::default(),
             Some(ReceiverAuth::Basic { username, .. }) => {
-                Self { kind: "basic".to_owned(), username, ..Self::default() }
+                Self { kind: "basic".to_owned(), username: value(&username), ..Self::default() }
             }
             Some(ReceiverAuth::OAuth2(OAuth2Client { token_url, client_id, scope, params, client_auth, .. })) => {
                 let params =
                     params.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join("\n");
-                Self { kind: "oauth2".to_owned(), token_url, client_id, scope, params, client_auth, ..Self::default() }
+                Self {
+                    kind: "oauth2".to_owned(),
+                    token_url,
+                    client_id: value(&client_id),
+                    scope: value(&scope),
+                    params: value(&params),
+                    client_auth,
+                    ..Self::default()
+                }
             }
         }
     }
 
     pub fn is_empty(&self) -> bool {
         self.kind.is_empty()
+    }
+
+    /// Whether a password or a client secret was entered.
+    pub fn has_secret(&self) -> bool {
+        !self.password.is_empty() || !self.client_secret.is_empty()
     }
 
     /// The values of the selected type, without its secret.

@@ -41,6 +41,7 @@ use super::quick_test::Place;
 use crate::access::form::{FormData, Submission};
 use crate::events::event::exchange::AttemptDetails;
 use crate::layout::flash::Flash;
+use crate::layout::language;
 use crate::layout::page::{Page, show_as};
 use crate::layout::problem::explain;
 use crate::texts::{Text, Texts};
@@ -173,6 +174,8 @@ async fn send(
     let mut draft = Draft::of(&service, &form);
     let shown = if is_of_other_session {
         Shown::Refusal(StatusCode::FORBIDDEN, Flash::warning(page.texts.returned_form.test_of_other_session))
+    } else if language::is_requested_by_form(&page) {
+        Shown::Nothing
     } else if draft.edited(&service).is_some() {
         send_edited(&service, page.texts, &at, &draft).await.unwrap_or_else(|problem| {
             audit::describe_void();
@@ -315,6 +318,16 @@ async fn show_event(
             result = Some(TestResult::new(service, &page, at, endpoint, *attempt, sent.as_ref()).await);
         }
     }
+    let blocked = match (endpoint.paused, endpoint.config.unverified) {
+        (true, _) => Some(page.texts.overview.paused),
+        (_, true) => Some(page.texts.overview.unverified),
+        _ => None,
+    };
+    // A result stays in another language, and the form would return without it.
+    if blocked.is_none() && result.is_none() {
+        let action = format!("{}{}/test", page.base(), endpoint_path(at));
+        page = page.with_form(action);
+    }
     let texts = page.texts;
     let mut samples = event_names::choices(texts, &service.event_types, std::slice::from_ref(&event.event_type));
     samples.retain(|choice| service.event_types.description(&choice.event_type).is_some());
@@ -335,11 +348,7 @@ async fn show_event(
             chat_service: endpoint.config.format.label(),
             texts,
             tab: EndpointTab::find(service, &page, at, endpoint, Tab::Test).await?,
-            blocked: match (endpoint.paused, endpoint.config.unverified) {
-                (true, _) => Some(texts.overview.paused),
-                (_, true) => Some(texts.overview.unverified),
-                _ => None,
-            },
+            blocked,
             samples,
             is_edited: event.edited(service).is_some(),
             event,

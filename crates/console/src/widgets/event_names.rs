@@ -52,9 +52,9 @@ pub fn name(texts: &Texts, types: &EventTypes, event_type: &EventType) -> String
     description.map_or(event_type.as_str(), |description| description.names.get(texts.language)).to_owned()
 }
 
-/// Whether a subscription has no checkbox, and is typed instead: a wildcard, or a type that is accepted but unknown.
+/// Whether a subscription has no checkbox, and is typed instead: a wildcard, or a type that is not in the catalogue.
 pub fn is_typed(types: &EventTypes, name: &str) -> bool {
-    name != ALL_EVENTS && (name.contains('*') || types.accepts_unknown() && !types.contains(name))
+    name != ALL_EVENTS && !types.contains(name)
 }
 
 /// Whether there are too many types to show each with its details.

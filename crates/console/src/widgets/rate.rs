@@ -1,4 +1,6 @@
 //! The fields for a rate, which the forms of a webhook and of a workspace have.
+//!
+//! Like all fields for numbers, they are text fields. With `type="number"`, a browser sends what it cannot read as nothing.
 
 use askama::Template;
 use askama::filters::HtmlSafe;
@@ -65,7 +67,6 @@ impl HtmlSafe for RateFields {}
 struct Input {
     name: &'static str,
     label: Text,
-    max: u32,
     value: String,
     error: Option<String>,
 }
@@ -74,11 +75,11 @@ impl RateFields {
     pub fn new(texts: &Texts, title: Text, hint: Text, values: &RateValues, problem: Option<&Problem>) -> Self {
         let error = |field| problem.and_then(|problem| problem.in_field(field)).map(|it| explain(texts, it).text);
         let [events, per_seconds, burst] = ["rate.events", "rate.per_seconds", "rate.burst"].map(error);
-        let input = |name, label, max, value: &String, error| Input { name, label, max, value: value.clone(), error };
+        let input = |name, label, value: &String, error| Input { name, label, value: value.clone(), error };
         let inputs = [
-            input("rate_events", texts.rate.events, Rate::EVENTS_MAX, &values.events, events),
-            input("rate_per_seconds", texts.rate.per_seconds, Rate::PER_SECONDS_MAX, &values.per_seconds, per_seconds),
-            input("rate_burst", texts.rate.burst, Rate::BURST_MAX, &values.burst, burst),
+            input("rate_events", texts.rate.events, &values.events, events),
+            input("rate_per_seconds", texts.rate.per_seconds, &values.per_seconds, per_seconds),
+            input("rate_burst", texts.rate.burst, &values.burst, burst),
         ];
         Self { title, hint, inputs }
     }

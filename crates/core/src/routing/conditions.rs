@@ -18,6 +18,7 @@
 //! their cost is limited by their size.
 
 mod content;
+mod error;
 mod matching;
 mod paths;
 mod pattern;
@@ -33,10 +34,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use self::content::Content;
-pub use self::paths::UnknownPath;
+pub use self::error::{OPERATORS, PatternError, PatternProblem};
+pub use self::paths::{Mismatch, PathWarning, ValueKind};
 pub use self::pattern::Pattern;
 pub use self::pattern_json::PatternJson;
-pub use self::syntax::PatternError;
 use crate::events::event_types::EventTypes;
 use crate::ids::EventType;
 use crate::settings::subscription::includes;
@@ -81,11 +82,11 @@ impl Conditions {
         }
     }
 
-    /// The paths that the events of their type are not known to have. A type without a description has none, and
-    /// neither has a wildcard.
-    pub fn unknown_paths<'a>(&'a self, types: &'a EventTypes) -> impl Iterator<Item = UnknownPath> + 'a {
+    /// The paths at which patterns cannot match the events of their type, as far as those are known. A type without a
+    /// description has none, and neither has a wildcard.
+    pub fn warnings<'a>(&'a self, types: &'a EventTypes) -> impl Iterator<Item = PathWarning> + 'a {
         let described = self.iter().filter_map(|(name, pattern)| Some((types.description(name.as_str())?, pattern)));
-        described.flat_map(|(description, pattern)| pattern.unknown_paths(description))
+        described.flat_map(|(description, pattern)| pattern.warnings(description))
     }
 
     /// The patterns that apply to a type: its own, and those of the wildcards that include it.

@@ -150,7 +150,7 @@ impl AppendContext<'_> {
                     };
                     drop(event.result.set(result));
                     if outcome != AppendOutcome::Duplicate {
-                        self.condition_tally.count(&event.event.workspace, &parts.verdicts);
+                        self.condition_tally.count(&event.event, &parts.verdicts);
                     }
                 }
             }

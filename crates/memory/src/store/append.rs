@@ -37,10 +37,10 @@ impl AppendStore for MemoryStore {
     async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()> {
         let mut state = self.lock();
         let now_ms = state.now_ms;
-        for EndpointCounts { workspace, endpoint, counts } in counts {
+        for EndpointCounts { workspace, endpoint, counts, excluded } in counts {
             let workspace = state.workspaces.get_mut(workspace);
             if let Some(endpoint) = workspace.and_then(|workspace| workspace.endpoints.get_mut(endpoint)) {
-                endpoint.statistics.count_conditions(now_ms, *counts);
+                endpoint.statistics.count_conditions(now_ms, *counts, excluded);
             }
         }
         Ok(())

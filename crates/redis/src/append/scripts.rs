@@ -45,10 +45,12 @@ declare_scripts! {
 }
 
 arguments! {
-    /// The fields of `ConditionCounts`.
+    /// What a router has counted for an endpoint.
     struct Counts {
         matched: u64,
         excluded: u64,
+        /// Those of the excluded events, as lines that differ.
+        categories: Vec<String>,
     }
 }
 
@@ -92,5 +94,6 @@ replies! {
         hour: u64,
         matched: u64,
         excluded: u64,
+        categories: Vec<String>,
     }
 }

@@ -22,6 +22,7 @@ use recadero_core::settings::found_pace::{
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, Ramp, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::append::WAIT_KEPT_FROM_MS;
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
+use recadero_core::store::condition_counts::EXCLUDED_CATEGORIES_MAX;
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
 use recadero_core::store::journal::spill;
 use recadero_core::store::journal::{ERASURES_BYTES_MAX, ERASURES_REFUSED_MS_MAX, Erased, POSITIONS_PER_MS};
@@ -215,6 +216,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("RESTORE_STEP_BYTES", RESTORE_STEP_BYTES.to_string()),
         ("ROWS_FLOOR", ROWS_FLOOR.to_string()),
         ("SPLITS_MAX", SPLITS_MAX.to_string()),
+        ("EXCLUDED_CATEGORIES_MAX", EXCLUDED_CATEGORIES_MAX.to_string()),
         ("STATS_HOURS", STATS_HOURS.to_string()),
         ("THROTTLING_WINDOW_MS", THROTTLING_WINDOW_MS.to_string()),
         ("FIRST_PER_MINUTE", Ramp::FIRST_PER_MINUTE.to_string()),

@@ -3,6 +3,7 @@
 use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::events::event::RejectReason;
 use recadero_core::failures::FailureCause;
+use recadero_core::routing::conditions::PATTERN_BYTES_MAX;
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::custom_headers::{
     CUSTOM_HEADERS_MAX, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, HeaderProblem,
@@ -10,6 +11,7 @@ use recadero_core::webhook::custom_headers::{
 use recadero_core::webhook::guard::{URL_BYTES_MAX, UrlProblem};
 use url::ParseError;
 
+use super::pattern_errors;
 use crate::{NO_PLAN, ProblemReason, Text, plan_names, short_duration};
 
 texts! {
@@ -107,6 +109,12 @@ texts! {
                 ProblemReason::FormOfOtherSession => {
                     en: "This form was opened in another session. Reload the page and try again.",
                     es: "Este formulario se abrió en otra sesión. Recarga la página e inténtalo de nuevo.",
+                }
+                ProblemReason::FormWithoutSession => {
+                    en: "Your session has ended, so nothing was saved. Open the console again in another tab. Then \
+                         reload this page to get your input back.",
+                    es: "Tu sesión ha finalizado y no se ha guardado nada. Vuelve a abrir la consola en otra pestaña. \
+                         Después, recarga esta página para recuperar lo que escribiste.",
                 }
                 ProblemReason::FormOfOtherSite => {
                     en: "This form was sent by another site.",
@@ -302,9 +310,30 @@ texts! {
                     en: (Self::ENGLISH.header)(problem),
                     es: (Self::SPANISH.header)(problem),
                 }
-                ProblemReason::InvalidCondition { problem } => {
-                    en: format!("This condition is not valid: {problem}."),
-                    es: format!("Esta condición no es válida: {problem}."),
+                ProblemReason::InvalidCondition(error) => {
+                    en: format!("This condition is not valid: {error}."),
+                    es: pattern_errors::in_spanish(error),
+                }
+                ProblemReason::ConditionNotJson { line, column } => {
+                    en: format!("This condition is not valid JSON. Check line {line}, near character {column}."),
+                    es: format!("Esta condición no es JSON válido. Revisa la línea {line}, cerca del carácter {column}."),
+                }
+                ProblemReason::ConditionTwice => {
+                    en: "This pattern and a field above it are about the same value. Remove one of them.",
+                    es: "Este patrón y uno de los campos anteriores se refieren al mismo valor. Quita uno de los dos.",
+                }
+                ProblemReason::ConditionWithLongNumber => {
+                    en: "This pattern has a very long number. Write the conditions of the fields above in it too.",
+                    es: "Este patrón tiene un número muy largo. Escribe en él también las condiciones de los campos \
+                         anteriores.",
+                }
+                ProblemReason::ConditionsTooLarge { bytes } => {
+                    en: format!("The conditions have {bytes} bytes together. The maximum is {PATTERN_BYTES_MAX}."),
+                    es: format!("Las condiciones ocupan {bytes} bytes en total. El máximo es {PATTERN_BYTES_MAX}."),
+                }
+                ProblemReason::WorkspaceConditionsTooLarge { bytes_max } => {
+                    en: format!("The conditions of all webhooks would have more than {bytes_max} bytes. Shorten some."),
+                    es: format!("Las condiciones de todos los webhooks superarían los {bytes_max} bytes. Acorta alguna."),
                 }
                 ProblemReason::ConditionWithoutEvent => {
                     en: "This event has conditions but is not selected. Select it, or clear its conditions.",

@@ -7,6 +7,11 @@ texts! {
             en: "Your session has ended. Open the console again in another tab, then continue here.",
             es: "Tu sesión ha finalizado. Vuelve a abrir la consola en otra pestaña y continúa aquí.",
         }
+        /// A form has stayed in the browser, because its page did not answer. Followed by the cause, if it is known.
+        not_sent {
+            en: "Not sent yet, because this page is not available at the moment. Your input is still here.",
+            es: "Aún no se ha enviado, porque esta página no está disponible en este momento. Lo que escribiste sigue aquí.",
+        }
         other_session {
             en: "Not saved yet: you signed in again after you opened this form. Check it and save again.",
             es: "Aún no se ha guardado: volviste a iniciar sesión después de abrir este formulario. Revísalo y guarda \

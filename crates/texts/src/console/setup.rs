@@ -21,6 +21,11 @@ texts! {
             en: "Separate them with commas. order.* stands for all types that begin with “order.”.",
             es: "Sepáralos con comas. order.* abarca todos los tipos que empiezan por «order.».",
         }
+        /// Event types that a webhook subscribes to, and that have left the catalogue.
+        retired_events(names: &str) {
+            en: format!("No longer offered: {names}. If you remove a type here, its waiting events are skipped."),
+            es: format!("Ya no se ofrece: {names}. Si quitas un tipo de aquí, se omitirán sus eventos en espera."),
+        }
         /// With the header of the custom signature.
         custom_signature(header: &str) {
             en: format!("Requests are also signed in {header}, with the same secret. If you already verify that \

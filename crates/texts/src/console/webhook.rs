@@ -423,6 +423,7 @@ texts! {
         pattern { en: "Other conditions (JSON pattern)", es: "Otras condiciones (patrón JSON)" }
         /// Followed by values of a field.
         in_recent_events { en: "In recent events:", es: "En eventos recientes:" }
+        in_excluded_events { en: "In excluded events:", es: "En eventos excluidos:" }
         in_sample { en: "In the sample:", es: "En el ejemplo:" }
         try_it { en: "Try on recent events", es: "Probar con eventos recientes" }
         /// How many recent events fulfil the condition, and how many there are.
@@ -435,13 +436,36 @@ texts! {
                 }
             }
         }
+        only_excluded {
+            en: "There is no event of this type to try. Those that conditions have excluded cannot be used.",
+            es: "No hay eventos de este tipo con los que probar. Los que excluyeron las condiciones no se pueden usar.",
+        }
         sent { en: "Sent", es: "Enviado" }
         not_sent { en: "Not sent", es: "No enviado" }
-        /// The name of an event type, a path that its events are not known to have, and the nearest one that they have.
         unmatched_wildcard(wildcard: &str) {
             en: format!("No known event type matches {wildcard}. Check its spelling."),
             es: format!("Ningún tipo de evento conocido coincide con {wildcard}. Revisa cómo está escrito."),
         }
+        /// The name of an event type, a path at which its events have a string, and a condition tests for something else.
+        is_text(name: &str, path: &str) {
+            en: format!("Check the condition for “{name}”: it never matches {path}, which is a text. Write values in \
+                         quotes. A text cannot be compared with numeric."),
+            es: format!("Revisa la condición de «{name}»: nunca se cumple en {path}, que es un texto. Escribe los valores \
+                         entre comillas. Un texto no se puede comparar con numeric."),
+        }
+        is_number(name: &str, path: &str) {
+            en: format!("Check the condition for “{name}”: it never matches {path}, which is a number. Write numbers \
+                         without quotes."),
+            es: format!("Revisa la condición de «{name}»: nunca se cumple en {path}, que es un número. Escribe los \
+                         números sin comillas."),
+        }
+        is_boolean(name: &str, path: &str) {
+            en: format!("Check the condition for “{name}”: it never matches {path}, which is true or false. Write \
+                         either without quotes."),
+            es: format!("Revisa la condición de «{name}»: nunca se cumple en {path}, que vale true o false. Escríbelo \
+                         sin comillas."),
+        }
+        /// The name of an event type, a path that its events are not known to have, and the nearest one that they have.
         unknown_path(name: &str, path: &str, nearest: &str) {
             en: format!("Check the condition for “{name}”: these events have no known value at {path}. Did you mean \
                          {nearest}?"),

@@ -52,11 +52,11 @@ async fn one_call_counts_for_many_endpoints_of_all_partitions(open: &Open) {
             let endpoint = ep(&format!("ep_{number}"));
             fixture.store.put_endpoint(&workspace, &endpoint, &Config::for_tests()).await.expect("put_endpoint");
             let counts = ConditionCounts { matched: number, excluded: all.len() as u64 + 1 };
-            all.push(EndpointCounts { workspace, endpoint, counts });
+            all.push(EndpointCounts { workspace, endpoint, counts, excluded: Vec::new() });
         }
     }
     fixture.store.count_conditions(&all).await.expect("count_conditions");
-    for EndpointCounts { workspace, endpoint, counts } in all {
+    for EndpointCounts { workspace, endpoint, counts, .. } in all {
         let hours = fixture.store.condition_hours(&workspace, &endpoint).await.expect("condition_hours");
         assert_eq!(hours.iter().map(|hour| hour.counts).collect::<Vec<_>>(), [counts], "{workspace}/{endpoint}");
     }
@@ -68,6 +68,7 @@ async fn count(fixture: &StoreFixture, counts: &[(&str, u64, u64)]) {
         workspace: ws("w"),
         endpoint: ep(endpoint),
         counts: ConditionCounts { matched, excluded },
+        excluded: Vec::new(),
     };
     fixture.store.count_conditions(&counts.iter().map(of).collect::<Vec<_>>()).await.expect("count_conditions");
 }

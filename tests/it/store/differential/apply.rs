@@ -13,6 +13,7 @@ use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::Footprint;
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
+use recadero_core::routing::categories::Category;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::Store;
 use recadero_core::store::append::{Append, AppendOptions, Appender, PreLease, ReservedPermits};
@@ -371,7 +372,10 @@ impl Subject {
             }
             Op::Stats(workspace, endpoint) => {
                 let counts = ConditionCounts { matched: self.now_ms() % 3, excluded: self.now_ms() % 7 + 1 };
-                let counts = [EndpointCounts { workspace: workspace.clone(), endpoint: endpoint.clone(), counts }];
+                let excluded =
+                    Vec::from_iter(Category::from_line(&format!("contact.tag.updated tag {}", self.now_ms() % 5)));
+                let counts =
+                    [EndpointCounts { workspace: workspace.clone(), endpoint: endpoint.clone(), counts, excluded }];
                 let counted = text(store.count_conditions(&counts).await);
                 let hours = text(store.condition_hours(workspace, endpoint).await);
                 format!("{} {counted} {hours}", text(store.stats(workspace, endpoint).await))

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use recadero_api::{Code, Errors, Problem, ProblemReason};
+use recadero_api::{Code, Problem, ProblemReason};
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::EventType;
-use recadero_core::routing::conditions::{Conditions, PatternJson};
-use recadero_core::settings::subscription::includes;
+use recadero_core::routing::categories::{Category, CategoryField};
+use recadero_core::routing::conditions::{Conditions, PatternError, PatternJson, PatternProblem};
 use serde_json::{Map, Value, json};
 
 use crate::access::form::FormData;
@@ -53,36 +53,25 @@ impl Values {
     }
 }
 
-const MESSAGE: &[Usual] = &[
-    Usual {
-        name: "message_type",
-        label: |texts| texts.conditions.message_type,
-        path: &["message", "message", "type"],
-        values: Values::Keywords,
-    },
-    Usual {
-        name: "channel",
-        label: |texts| texts.conditions.channel,
-        path: &["channel", "source"],
-        values: Values::Keywords,
-    },
-    Usual {
-        name: "sender",
-        label: |texts| texts.conditions.sender,
-        path: &["sender", "source"],
-        values: Values::Keywords,
-    },
-];
+impl Usual {
+    fn of(field: CategoryField) -> Self {
+        let (name, label): (_, fn(&Texts) -> Text) = match field {
+            CategoryField::MessageType => ("message_type", |texts| texts.conditions.message_type),
+            CategoryField::Channel => ("channel", |texts| texts.conditions.channel),
+            CategoryField::Sender => ("sender", |texts| texts.conditions.sender),
+            CategoryField::ClosedBy => ("closed_by", |texts| texts.conditions.closed_by),
+            CategoryField::Tag => ("tag", |texts| texts.conditions.tag),
+        };
+        let values = if field == CategoryField::Tag { Values::Names } else { Values::Keywords };
+        Self { name, label, path: field.path(), values }
+    }
 
-const CONVERSATION_CLOSED: &[Usual] = &[Usual {
-    name: "closed_by",
-    label: |texts| texts.conditions.closed_by,
-    path: &["conversation", "closedBySource"],
-    values: Values::Keywords,
-}];
-
-const TAG_UPDATED: &[Usual] =
-    &[Usual { name: "tag", label: |texts| texts.conditions.tag, path: &["tag"], values: Values::Names }];
+    /// The name of the form's field, and what to type into it to select a value. `None` if it would be read as another.
+    fn suggest(&self, event_type: &str, value: &Value) -> Option<(String, String)> {
+        let shown = self.values.show(&json!([value]))?;
+        (shown.chars().count() <= SUGGESTED_CHARS_MAX).then(|| (field_name(event_type, self.name), shown))
+    }
+}
 
 /// The field that says whether a tag was added. It has choices instead of a text.
 const TAG_ACTION: &str = "action";
@@ -90,13 +79,8 @@ const TAG_ACTION: &str = "action";
 /// The type of events about tags.
 const TAG_TYPE: &str = "contact.tag.updated";
 
-fn usual(event_type: &str) -> &'static [Usual] {
-    match event_type {
-        "message.received" | "message.sent" => MESSAGE,
-        "conversation.closed" => CONVERSATION_CLOSED,
-        TAG_TYPE => TAG_UPDATED,
-        _ => &[],
-    }
+fn usual(event_type: &str) -> Vec<Usual> {
+    CategoryField::of_type(event_type).iter().copied().map(Usual::of).collect()
 }
 
 pub fn has_usual_fields(event_type: &str) -> bool {
@@ -110,11 +94,16 @@ pub fn usual_paths(texts: &Texts, event_type: &str) -> Vec<(&'static [&'static s
 
 /// What to type into each field, by its name, to select this event. A value that the field would read as another is left out.
 pub fn usual_values(event_type: &str, body: &Value) -> Vec<(String, String)> {
-    let value = |usual: &Usual| {
-        let shown = usual.values.show(&json!([value_at(body, usual.path)?]))?;
-        (shown.chars().count() <= SUGGESTED_CHARS_MAX).then(|| (field_name(event_type, usual.name), shown))
-    };
-    usual(event_type).iter().filter_map(value).collect()
+    usual(event_type).iter().filter_map(|usual| usual.suggest(event_type, value_at(body, usual.path)?)).collect()
+}
+
+/// The same for the events of a category.
+pub fn category_value(category: &Category) -> Option<(String, String)> {
+    Usual::of(category.field).suggest(category.event_type.as_str(), &json!(category.value))
+}
+
+pub fn category_label(texts: &Texts, field: CategoryField) -> Text {
+    (Usual::of(field).label)(texts)
 }
 
 pub fn value_at<'a>(body: &'a Value, path: &[&str]) -> Option<&'a Value> {
@@ -208,11 +197,10 @@ impl ConditionFields {
     /// The pattern that the fields stand for. `None` without a condition.
     fn to_pattern(&self, event_type: &str) -> Result<Option<PatternJson>, Problem> {
         let name = field_name(event_type, "pattern");
-        let invalid = |problem: &str| {
-            let reason = ProblemReason::InvalidCondition { problem: problem.to_owned() };
-            problem::with_field(Code::InvalidBody, &name, reason)
-        };
-        let parse = |json: &str| PatternJson::parse(json).map_err(|error| invalid(&error.to_string()));
+        let invalid = |reason| problem::with_field(Code::InvalidBody, &name, reason);
+        let not_json =
+            |error: serde_json::Error| ProblemReason::ConditionNotJson { line: error.line(), column: error.column() };
+        let parse = |json: &str| PatternJson::parse(json).map_err(|error| invalid(not_json(error)));
         let typed = parse(if self.pattern.is_empty() { "{}" } else { &self.pattern })?;
         let action = tag_actions().into_iter().find(|(name, _)| Some(*name) == self.tag_action.as_deref());
         let of_fields: Vec<_> = (self.fields.iter().zip(usual(event_type)))
@@ -223,12 +211,15 @@ impl ConditionFields {
             .collect();
         let mut pattern = match typed.to_value() {
             Value::Object(pattern) => pattern,
-            _ if !typed.as_str().starts_with('{') => return Err(invalid("the pattern must be an object")),
+            _ if !typed.as_str().starts_with('{') => {
+                let error = PatternError { path: String::new(), problem: PatternProblem::NotAnObject };
+                return Err(invalid(ProblemReason::InvalidCondition(error)));
+            }
             _ if of_fields.is_empty() => return Ok(Some(typed)),
-            _ => return Err(invalid("the pattern has a very long number, so write the other conditions in it too")),
+            _ => return Err(invalid(ProblemReason::ConditionWithLongNumber)),
         };
         for (path, values) in of_fields {
-            put(&mut pattern, path, values).map_err(|()| invalid("two conditions for the same value"))?;
+            put(&mut pattern, path, values).map_err(|()| invalid(ProblemReason::ConditionTwice))?;
         }
         (!pattern.is_empty()).then(|| parse(&Value::Object(pattern).to_string())).transpose()
     }
@@ -257,29 +248,13 @@ impl ConditionForm {
         self.0.get(&EventType::trusted(event_type))
     }
 
+    pub fn iter(&self) -> impl Iterator<Item = (&EventType, &ConditionFields)> {
+        self.0.iter()
+    }
+
     /// Takes the condition of one event type from another form.
     pub fn copy_from(&mut self, other: &Self, event_type: &EventType) {
         self.0.insert(event_type.clone(), other.0.get(event_type).cloned().unwrap_or_default());
-    }
-
-    /// The pattern of each event type. `None` removes a condition. A condition for a type that is not among `selected`
-    /// is an error, because its author expects events that would never come.
-    pub fn to_patterns(&self, selected: &[String]) -> Result<BTreeMap<String, Option<PatternJson>>, Problem> {
-        let mut errors = Errors::default();
-        let pattern = |(event_type, fields): (&EventType, &ConditionFields)| {
-            let event_type = event_type.as_str();
-            let is_selected = selected.iter().any(|selected| includes(selected, event_type));
-            let pattern = fields.to_pattern(event_type).and_then(|pattern| match pattern {
-                Some(_) if !is_selected => {
-                    let field = field_name(event_type, "event");
-                    Err(problem::with_field(Code::InvalidBody, &field, ProblemReason::ConditionWithoutEvent))
-                }
-                pattern => Ok(pattern),
-            });
-            (event_type.to_owned(), errors.check(pattern))
-        };
-        let patterns = self.0.iter().map(pattern).collect();
-        errors.finish().map(|()| patterns)
     }
 
     /// The pattern for one event type.

@@ -49,7 +49,7 @@ impl FormErrors {
 impl FieldError {
     /// Returns `None` if the form has no such field. `field` is its name in the problem.
     fn new(texts: &Texts, types: &EventTypes, field: &str, text: &str) -> Option<Self> {
-        let fields: [(&str, Text); 24] = [
+        let fields: [(&str, Text); 25] = [
             ("url", texts.endpoint_form.url),
             ("move_credentials", texts.endpoint_form.credentials),
             ("format", texts.chat.format),
@@ -71,6 +71,7 @@ impl FieldError {
             ("auth.client_id", texts.auth.client_id),
             ("auth.client_secret", texts.auth.client_secret),
             ("auth.scope", texts.auth.scope),
+            ("auth.params", texts.auth.params),
             ("client_certificate.certificate", texts.certificate.certificate),
             ("client_certificate.private_key", texts.certificate.private_key),
             ("headers", texts.terms.custom_headers),

@@ -1,18 +1,20 @@
 //! The values of the form's fields, and what the API makes of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use recadero_api::endpoints::update::Patch;
 use recadero_api::request::body::Integer;
 use recadero_api::setup::rate::RateChange;
 use recadero_api::{Code, Errors, Problem, ProblemReason};
 use recadero_core::events::event_types::EventTypes;
+use recadero_core::parsing::input::typed;
+use recadero_core::routing::conditions::PatternJson;
 use recadero_core::settings::policy::OnExhausted;
-use recadero_core::settings::subscription::ALL_EVENTS;
+use recadero_core::settings::subscription::{ALL_EVENTS, includes};
 use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::records::Config;
 
-use super::conditions::ConditionForm;
+use super::conditions::{ConditionForm, field_name};
 use super::moving::Answer;
 use crate::access::form::FormData;
 use crate::layout::problem;
@@ -60,17 +62,13 @@ pub struct Fields {
 impl Fields {
     pub fn from_form(types: &EventTypes, form: &FormData) -> Self {
         // An empty value means that only the selected events are sent.
-        let typed = form.get("other_events").split(|c: char| c == ',' || c.is_whitespace());
-        let mut events: Vec<String> =
-            form.get_all("events").chain(typed).filter(|event| !event.is_empty()).map(str::to_owned).collect();
-        // "All events" includes whatever else is selected, except for unknown types.
-        if events.iter().any(|event| event == ALL_EVENTS) {
-            events.retain(|event| event == ALL_EVENTS || types.accepts_unknown() && types.typed(event).is_none());
-        }
+        let others = form.get("other_events").split(|c: char| c == ',' || c.is_whitespace());
+        let events =
+            form.get_all("events").chain(others).filter(|event| !event.is_empty()).map(str::to_owned).collect();
         Self {
             url: form.get("url").to_owned(),
             chat: ChatValues::from_form(form, false),
-            events,
+            events: without_included(types, events),
             description: form.get("description").to_owned(),
             lanes: form.get("lanes").to_owned(),
             timeout_seconds: form.get("timeout_seconds").to_owned(),
@@ -90,12 +88,13 @@ impl Fields {
         }
     }
 
+    /// The values that a browser sends if nothing is changed.
     pub fn from_config(types: &EventTypes, config: &Config) -> Self {
         Self {
             url: config.url.clone(),
             chat: ChatValues::from_config(config),
-            events: config.events.iter().map(ToString::to_string).collect(),
-            description: config.description.clone(),
+            events: without_included(types, config.events.iter().map(ToString::to_string).collect()),
+            description: typed::trim(&config.description).to_owned(),
             lanes: config.lanes.to_string(),
             timeout_seconds: config.timeout_seconds.map(|seconds| seconds.to_string()).unwrap_or_default(),
             conditions: ConditionForm::of(types, &config.conditions),
@@ -119,12 +118,19 @@ impl Fields {
         }
     }
 
-    /// The value of the field for unknown types, and for wildcards other than those with a checkbox. `None` if the form
+    /// The value of the field for types outside the catalogue, and for wildcards other than those with a checkbox. `None` if the form
     /// does not need the field.
     pub fn other_events(&self, types: &EventTypes, checkboxes: &[&str]) -> Option<String> {
         let events = self.events.iter().map(String::as_str);
         let typed: Vec<_> = events.filter(|it| is_typed(types, it) && !checkboxes.contains(it)).collect();
         (types.accepts_unknown() || !typed.is_empty()).then(|| typed.join(", "))
+    }
+
+    /// The selected types that are not in the catalogue, if no events of such types are accepted.
+    pub fn retired_events(&self, types: &EventTypes) -> Vec<String> {
+        let is_retired =
+            |event: &&String| !types.accepts_unknown() && !event.contains('*') && types.typed(event).is_none();
+        self.events.iter().filter(is_retired).cloned().collect()
     }
 
     /// Adds what the form shows of the current secrets.
@@ -152,20 +158,25 @@ impl Fields {
 
     /// The changes to an endpoint. Headers that the form does not name stay, and so does `recover` unless the form has a
     /// field for it. The API checks most fields, and this method what the API could not understand.
-    pub fn to_patch(&self, has_recover: bool, errors: &mut Errors) -> Patch {
-        let conditions = errors.check(self.conditions.to_patterns(&self.events));
+    ///
+    /// The form cannot show every value of the API exactly, such as the order of event types or the spaces around a text. These
+    /// settings are left out unless they differ from `saved`, which for a new endpoint is the default.
+    pub fn to_patch(&self, saved: &Self, has_recover: bool, errors: &mut Errors) -> Patch {
+        let has_other_events = BTreeSet::from_iter(&self.events) != BTreeSet::from_iter(&saved.events);
+        let has_other_auth = self.auth.has_secret() || self.auth.summary() != saved.auth.summary();
+        let conditions = self.condition_changes(saved, errors);
         let headers = errors.check(self.header_changes());
         Patch {
             conditions: Some(Some(conditions)),
             url: Some(self.url.clone()),
             format: self.chat.format.map(Some),
             locale: self.chat.locale.clone().map(Some),
-            events: Some(self.events.clone()),
-            description: Some(self.description.clone()),
+            events: has_other_events.then(|| self.events.clone()),
+            description: (self.description != saved.description).then(|| self.description.clone()),
             lanes: Some(self.parse_lanes()),
             headers: (!headers.is_empty()).then_some(Some(headers)),
             move_credentials: self.move_answer == Some(Answer::Move),
-            auth: Some(errors.check(self.auth.to_change())),
+            auth: has_other_auth.then(|| errors.check(self.auth.to_change())),
             client_certificate: self.certificate.to_change(),
             ed25519: Some(self.ed25519),
             rate: Some(errors.check(self.rate.parse()).map(RateChange::from)),
@@ -183,6 +194,32 @@ impl Fields {
             older_secrets: None,
             ed25519_key: None,
         }
+    }
+
+    /// The pattern of each event type whose condition has changed. `None` removes it. A condition for a type that is not
+    /// selected is an error, because its author expects events that would never come, unless it was saved like that.
+    fn condition_changes(&self, saved: &Self, errors: &mut Errors) -> BTreeMap<String, Option<PatternJson>> {
+        let mut changes = BTreeMap::new();
+        for (event_type, _) in self.conditions.iter() {
+            let pattern = errors.check(self.conditions.to_pattern(event_type));
+            let is_changed = saved.conditions.to_pattern(event_type).ok().flatten() != pattern;
+            let event_type = event_type.as_str();
+            if pattern.is_some() && !self.selects(event_type) && (is_changed || saved.selects(event_type)) {
+                let field = field_name(event_type, "event");
+                errors.check::<()>(Err(problem::with_field(
+                    Code::InvalidBody,
+                    &field,
+                    ProblemReason::ConditionWithoutEvent,
+                )));
+            } else if is_changed {
+                changes.insert(event_type.to_owned(), pattern);
+            }
+        }
+        changes
+    }
+
+    fn selects(&self, event_type: &str) -> bool {
+        self.events.iter().any(|selected| includes(selected, event_type))
     }
 
     /// The headers to set, by name.
@@ -226,6 +263,14 @@ impl Fields {
         // The API refuses 0, like everything that is not a number.
         if self.lanes.is_empty() { 1 } else { self.lanes.parse().unwrap_or(0) }
     }
+}
+
+/// "All events" includes whatever else is selected, except for unknown types.
+fn without_included(types: &EventTypes, mut events: Vec<String>) -> Vec<String> {
+    if events.iter().any(|event| event == ALL_EVENTS) {
+        events.retain(|event| event == ALL_EVENTS || types.accepts_unknown() && types.typed(event).is_none());
+    }
+    events
 }
 
 /// A rule as a person would type it. Only a list of one status needs its brackets.

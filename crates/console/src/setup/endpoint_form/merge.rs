@@ -109,7 +109,7 @@ impl<'a> Setting<'a> {
         let yes_or_no = |is_on| if is_on { texts.setup.yes } else { texts.setup.no }.to_owned();
         match self {
             Self::Url => fields.url.clone(),
-            Self::Description => fields.description.trim().to_owned(),
+            Self::Description => fields.description.clone(),
             Self::Format => fields.chat.format.unwrap_or_default().label().to_owned(),
             Self::Language => match &fields.chat.locale {
                 Some(locale) if fields.chat.format.is_some_and(BodyFormat::is_chat) => {

@@ -45,7 +45,7 @@ impl HtmlSafe for Question {}
 impl Question {
     /// `None` if the form would move no credentials.
     pub fn of(texts: &'static Texts, fields: &Fields, current: &Config) -> Option<Self> {
-        let patch = fields.to_patch(false, &mut Errors::default());
+        let patch = fields.to_patch(&Fields::default(), false, &mut Errors::default());
         let MovingCredentials { origin, headers: mut names, has_auth } = patch.moving_credentials(current)?;
         if has_auth {
             names.insert(0, texts.auth.title.to_owned());

@@ -32,7 +32,12 @@ impl Refusal {
 
     /// A form that the user has to correct keeps its passwords and headers, which may have the mistake.
     pub fn of_problem(texts: &Texts, fields: &Fields, problem: Problem) -> Self {
-        Self { problem: Some(problem), secrets: Vec::from_iter(private_key(texts, fields)), ..Self::default() }
+        Self { problem: Some(problem), ..Self::of_other_language(texts, fields) }
+    }
+
+    /// So does one that was only sent to be translated.
+    pub fn of_other_language(texts: &Texts, fields: &Fields) -> Self {
+        Self { secrets: Vec::from_iter(private_key(texts, fields)), ..Self::default() }
     }
 
     pub fn status(&self) -> StatusCode {

@@ -1,6 +1,7 @@
 //! The values that the fields of conditions suggest. A condition must have the platform's exact word, which nobody can guess.
 //!
-//! Those who may read payloads get the values of recent events. Without such events, and for everybody else, they are the sample's.
+//! Those who may read payloads get the values of recent events, and of those that the webhook's conditions have excluded.
+//! Without such events, and for everybody else, they are the sample's.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,9 +9,10 @@ use std::collections::BTreeMap;
 use recadero_api::Service;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::{EndpointId, EventType, WorkspaceId};
+use recadero_core::routing::categories::Category;
 use serde_json::Value;
 
-use super::conditions::{has_usual_fields, usual_values};
+use super::conditions::{category_value, has_usual_fields, usual_values};
 use crate::layout::page::Page;
 
 /// The number of values that a field suggests.
@@ -22,11 +24,22 @@ const BODY_BYTES_MAX: usize = 64 << 10;
 /// The suggestions, by the name of their field.
 pub struct Suggestions(BTreeMap<String, Suggestion>);
 
+#[derive(Default)]
 pub struct Suggestion {
     /// The most frequent first.
     pub values: Vec<String>,
     /// Whether they come from recent events.
     pub is_recent: bool,
+    /// The values of events that the webhook's conditions have excluded.
+    pub excluded: Vec<String>,
+}
+
+impl Suggestion {
+    /// Each value once.
+    pub fn all(&self) -> Vec<&String> {
+        let others = self.values.iter().filter(|value| !self.excluded.contains(value));
+        self.excluded.iter().chain(others).collect()
+    }
 }
 
 impl Suggestions {
@@ -39,12 +52,28 @@ impl Suggestions {
             let events = service.recent_events(workspace, endpoint, &types).await.unwrap_or_default();
             let small = events.iter().filter(|event| event.body.len() <= BODY_BYTES_MAX);
             suggestions.0.extend(Self::of(small.map(|event| (&event.event_type, &event.body[..])), true).0);
+            if let Some(endpoint) = endpoint {
+                suggestions.add_excluded(&service.excluded_categories(workspace, endpoint).await.unwrap_or_default());
+            }
         }
         suggestions
     }
 
     pub fn get(&self, field: &str) -> Option<&Suggestion> {
         self.0.get(field)
+    }
+
+    fn add_excluded(&mut self, categories: &[Category]) {
+        for (field, value) in categories.iter().filter_map(category_value) {
+            let suggestion = self.0.entry(field).or_default();
+            // The sample's value may be the one that has led the owner astray.
+            if !suggestion.is_recent {
+                suggestion.values.clear();
+            }
+            if suggestion.excluded.len() < VALUES_MAX {
+                suggestion.excluded.push(value);
+            }
+        }
     }
 
     fn of_samples(catalogue: &EventTypes, types: &[EventType]) -> Self {
@@ -64,7 +93,7 @@ impl Suggestions {
             let mut counts = Vec::from_iter(counts);
             counts.sort_by_key(|(_, count)| Reverse(*count));
             let values = counts.into_iter().take(VALUES_MAX).map(|(value, _)| value).collect();
-            (field, Suggestion { values, is_recent })
+            (field, Suggestion { values, is_recent, excluded: Vec::new() })
         };
         Self(counts.into_iter().map(suggestion).collect())
     }

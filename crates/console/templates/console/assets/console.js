@@ -116,25 +116,51 @@ document.addEventListener('htmx:config:request', ({ detail }) => {
   for (const name of new Set(request.body.keys())) if (!names.includes(name)) request.body.delete(name);
 });
 
-// Without a session, a form leads to the sign-in page, and its input is lost. If the session may have ended, a form with
-// data-keeps-input therefore asks first, and waits until the user has signed in again in another tab.
-let formWithSession;
+// A form with data-keeps-input has the value "unsaved" once something was typed. The browser then asks before the page is left.
+document.addEventListener('input', ({ target }) => {
+  if (target.name && target.form?.matches('[data-keeps-input]') && !target.matches('select')) target.form.dataset.keepsInput = 'unsaved';
+});
+document.addEventListener('click', ({ target }) => {
+  if (target.matches('[data-discards-input]')) target.closest('form').dataset.keepsInput = '';
+});
+addEventListener('beforeunload', (event) => {
+  if (document.querySelector('[data-keeps-input=unsaved]')) event.preventDefault();
+});
+
+/** Says why a form was not sent. `response` is an error page, if there was an answer. */
+async function showNotSent(form, response) {
+  const errorPage = new DOMParser().parseFromString(await response?.text() ?? '', 'text/html');
+  const cause = errorPage.querySelector('main [role=alert]')?.textContent ?? '';
+  const note = Object.assign(document.createElement('p'), { id: 'not-sent', className: 'note warn', role: 'alert' });
+  note.textContent = `${document.querySelector('meta[name=not-sent]').content} ${cause}`;
+  form.append(note);
+  note.scrollIntoView({ block: 'nearest' });
+}
+
+// An error page would take the place of such a form. So it is only sent if its page still opens. Otherwise it waits, for
+// example until the user has signed in again in another tab.
+let checkedForm;
 document.addEventListener('submit', async (event) => {
   const { target: form, submitter } = event;
-  if (event.defaultPrevented || form === formWithSession || !('keepsInput' in form.dataset)) return;
-  const hasExpired = Date.now() >= document.querySelector('meta[name=session-until]').content * 1000;
-  if (!hasExpired && !document.getElementById('session-ended')) return;
+  if (event.defaultPrevented || !('keepsInput' in form.dataset)) return;
+  if (form === checkedForm) {
+    form.dataset.keepsInput = '';
+    return;
+  }
   event.preventDefault();
-  const response = await fetch(location.href, { headers: { 'HX-Request': 'true' } }).catch(() => undefined);
+  document.getElementById('not-sent')?.remove();
+  const response = await fetch(location.pathname, { headers: { 'HX-Request': 'true' } }).catch(() => undefined);
   submitter?.removeAttribute('aria-busy');
   if (response?.status === 401) {
     showSessionEnded();
     document.getElementById('session-ended').scrollIntoView();
-    return;
+  } else if (response?.ok) {
+    checkedForm = form;
+    form.requestSubmit(submitter);
+    checkedForm = undefined;
+  } else {
+    showNotSent(form, response);
   }
-  formWithSession = form;
-  form.requestSubmit(submitter);
-  formWithSession = undefined;
 });
 
 // A page in a frame tells its host how high it is. Only the operator's sites can be that host.

@@ -117,6 +117,13 @@ impl<'a> Content<'a> {
         self.forms().number.get_or_init(parse).as_ref()
     }
 
+    /// The string at a path of objects.
+    pub fn text_at(&self, path: &[&str]) -> Option<&str> {
+        let Some((name, rest)) = path.split_first() else { return self.text() };
+        let Value::Object(members) = self.value() else { return None };
+        members.get(name.as_bytes())?.text_at(rest)
+    }
+
     fn forms(&self) -> &Forms {
         self.forms.get_or_init(Box::default)
     }

@@ -1,12 +1,14 @@
-//! Finds the paths of a pattern that events are not known to have. Such a path is usually a mistake that keeps every
-//! event from the endpoint. It is no error, because a sample does not show optional fields.
+//! Finds the paths at which a pattern cannot match: events are not known to have them, or have another kind of value there.
+//! Such a path is usually a mistake that keeps every event from the endpoint. It is no error, because a sample shows neither
+//! optional fields nor all kinds of values.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 
 use serde_json::Value;
 
 use super::matching::{FieldPattern, FieldPatterns};
+use super::value_set::ValueSet;
 use crate::events::event_types::Description;
 use crate::ids::EventType;
 
@@ -16,55 +18,105 @@ const SCHEMA_PARTS_MAX: usize = 2_000;
 /// Stands for any name in a known path.
 const ANY_NAME: &str = "*";
 
-/// A path of a pattern at which neither the sample nor the schema of the event type has a value.
+/// A path at which a pattern cannot match, according to the sample and the schema of the event type.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct UnknownPath {
+pub struct PathWarning {
     /// The type that the pattern is for.
     pub event_type: EventType,
     /// The path, such as `message.type`.
     pub path: String,
-    /// The most similar path that is known.
-    pub nearest: String,
+    pub mismatch: Mismatch,
 }
 
-impl fmt::Display for UnknownPath {
+/// Why a pattern cannot match at a path.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Mismatch {
+    /// Events are not known to have the path.
+    UnknownPath {
+        /// The most similar path that is known.
+        nearest: String,
+    },
+    /// Events have this kind of value there, and the pattern tests for another.
+    OtherKind(ValueKind),
+}
+
+/// The kinds of values that tests tell apart.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum ValueKind {
+    Text,
+    Number,
+    Boolean,
+}
+
+const ALL_KINDS: [ValueKind; 3] = [ValueKind::Text, ValueKind::Number, ValueKind::Boolean];
+
+/// The paths that events have, with the kinds of their values. Null and an empty list show no kind.
+type KnownPaths = BTreeMap<String, BTreeSet<ValueKind>>;
+
+impl fmt::Display for PathWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { event_type, path, nearest } = self;
-        write!(f, "conditions.{event_type}: events of this type have no known value at {path}; did you mean {nearest}?")
+        let Self { event_type, path, mismatch } = self;
+        write!(f, "conditions.{event_type}: events of this type have ")?;
+        let (kind, advice) = match mismatch {
+            Mismatch::UnknownPath { nearest } => return write!(f, "no known value at {path}; did you mean {nearest}?"),
+            Mismatch::OtherKind(ValueKind::Text) => {
+                ("a string", "use values in quotes, because numeric needs a number")
+            }
+            Mismatch::OtherKind(ValueKind::Number) => ("a number", "use numbers without quotes, or numeric"),
+            Mismatch::OtherKind(ValueKind::Boolean) => ("a boolean", "use true or false without quotes"),
+        };
+        write!(f, "{kind} at {path}, which this condition never matches; {advice}")
     }
 }
 
-pub(super) fn unknown(pattern: &FieldPatterns, description: &Description) -> Vec<UnknownPath> {
-    let (mut tested, mut known) = (BTreeSet::new(), BTreeSet::new());
-    add_tested(pattern, "", &mut tested);
+pub(super) fn warnings(pattern: &FieldPatterns, description: &Description) -> Vec<PathWarning> {
+    let mut known = KnownPaths::new();
     add_of_sample(&serde_json::from_str(&description.sample).unwrap_or_default(), "", &mut known);
     if let Some(schema) = description.parsed_schema() {
         add_of_schema(&schema, &mut known);
     }
-    tested.retain(|path| !known.iter().any(|known| is_same(path, known)));
-    let with_nearest = |path: String| {
-        let nearest = known.iter().min_by_key(|known| distance(&path, known))?.clone();
-        Some(UnknownPath { event_type: description.event_type.clone(), path, nearest })
-    };
-    tested.into_iter().filter_map(with_nearest).collect()
+    let mut tested = Vec::new();
+    add_tested(pattern, "", &mut tested);
+    // A path can be tested several times, and gets one warning.
+    let mut mismatches = BTreeMap::new();
+    for (path, values) in tested {
+        if let Some(mismatch) = mismatch(&path, values, &known) {
+            mismatches.insert(path, mismatch);
+        }
+    }
+    let warning = |(path, mismatch)| PathWarning { event_type: description.event_type.clone(), path, mismatch };
+    mismatches.into_iter().map(warning).collect()
+}
+
+fn mismatch(path: &str, values: &ValueSet, known: &KnownPaths) -> Option<Mismatch> {
+    let same: Vec<_> = known.iter().filter(|(known, _)| is_same(path, known)).collect();
+    if same.is_empty() {
+        let nearest = known.keys().min_by_key(|known| distance(path, known))?.clone();
+        return Some(Mismatch::UnknownPath { nearest });
+    }
+    let kinds: Vec<_> = same.into_iter().flat_map(|(_, kinds)| kinds).copied().collect();
+    if kinds.iter().any(|kind| values.can_match(*kind)) {
+        return None;
+    }
+    kinds.first().copied().map(Mismatch::OtherKind)
 }
 
 fn join(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
 
-fn add_tested(pattern: &FieldPatterns, path: &str, paths: &mut BTreeSet<String>) {
+fn add_tested<'a>(pattern: &'a FieldPatterns, path: &str, paths: &mut Vec<(String, &'a ValueSet)>) {
     for (name, field) in &pattern.fields {
         let path = join(path, &String::from_utf8_lossy(name));
         match field {
             FieldPattern::Object(inner) => add_tested(inner, &path, paths),
-            FieldPattern::AnyOf(_) => drop(paths.insert(path)),
+            FieldPattern::AnyOf(values) => paths.push((path, values)),
         }
     }
     pattern.alternatives.iter().flatten().for_each(|alternative| add_tested(alternative, path, paths));
 }
 
-fn add_of_sample(sample: &Value, path: &str, paths: &mut BTreeSet<String>) {
+fn add_of_sample(sample: &Value, path: &str, paths: &mut KnownPaths) {
     match sample {
         Value::Object(members) => {
             members.iter().for_each(|(name, value)| add_of_sample(value, &join(path, name), paths))
@@ -72,12 +124,21 @@ fn add_of_sample(sample: &Value, path: &str, paths: &mut BTreeSet<String>) {
         Value::Array(elements) if !elements.is_empty() => {
             elements.iter().for_each(|element| add_of_sample(element, path, paths));
         }
-        _ => drop(paths.insert(path.to_owned())),
+        _ => paths.entry(path.to_owned()).or_default().extend(kind_of(sample)),
+    }
+}
+
+fn kind_of(value: &Value) -> Option<ValueKind> {
+    match value {
+        Value::String(_) => Some(ValueKind::Text),
+        Value::Number(_) => Some(ValueKind::Number),
+        Value::Bool(_) => Some(ValueKind::Boolean),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
     }
 }
 
 /// Goes breadth first, so that the limit only leaves out the deepest paths.
-fn add_of_schema(root: &Value, paths: &mut BTreeSet<String>) {
+fn add_of_schema(root: &Value, paths: &mut KnownPaths) {
     let mut queue = VecDeque::from([(root, String::new())]);
     for _ in 0..SCHEMA_PARTS_MAX {
         let Some((schema, path)) = queue.pop_front() else { return };
@@ -94,8 +155,23 @@ fn add_of_schema(root: &Value, paths: &mut BTreeSet<String>) {
         queue.extend(members("properties").map(|(name, inner)| (inner, join(&path, name))));
         queue.extend(with_any_name.map(|inner| (inner, join(&path, ANY_NAME))));
         if queue.len() == queued && !path.is_empty() {
-            paths.insert(if schema["type"] == "object" { join(&path, ANY_NAME) } else { path });
+            let path = if schema["type"] == "object" { join(&path, ANY_NAME) } else { path };
+            paths.entry(path).or_default().extend(allowed_kinds(&schema["type"]));
         }
+    }
+}
+
+/// The kinds that the keyword `type` of a schema allows.
+fn allowed_kinds(keyword: &Value) -> Vec<ValueKind> {
+    if let Some(names) = keyword.as_array() {
+        return names.iter().flat_map(allowed_kinds).collect();
+    }
+    match keyword.as_str() {
+        Some("string") => vec![ValueKind::Text],
+        Some("number" | "integer") => vec![ValueKind::Number],
+        Some("boolean") => vec![ValueKind::Boolean],
+        Some("null") => Vec::new(),
+        _ => ALL_KINDS.to_vec(),
     }
 }
 

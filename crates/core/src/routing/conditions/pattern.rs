@@ -6,8 +6,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::content::{Content, Value};
-use super::paths::{self, UnknownPath};
-use super::syntax::{self, Parsed, PatternError};
+use super::error::PatternError;
+use super::paths::{self, PathWarning};
+use super::syntax::{self, Parsed};
 use crate::events::event_types::Description;
 
 /// A pattern for the content of events. Clones share their data.
@@ -25,9 +26,9 @@ impl Pattern {
         self.0.findings.flaw.clone().map_or(Ok(()), Err)
     }
 
-    /// The paths of the pattern that neither the sample nor the schema of an event type has.
-    pub fn unknown_paths(&self, description: &Description) -> Vec<UnknownPath> {
-        paths::unknown(&self.0.fields, description)
+    /// The paths at which the pattern cannot match, according to the sample and the schema of an event type.
+    pub fn warnings(&self, description: &Description) -> Vec<PathWarning> {
+        paths::warnings(&self.0.fields, description)
     }
 
     /// The pattern as compact JSON.

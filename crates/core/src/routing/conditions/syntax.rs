@@ -1,11 +1,10 @@
-//! Parses patterns. Each error names the field and says what to write instead.
+//! Parses patterns.
 //!
 //! What a release has stored must always parse. A rule that is added later therefore reports a *flaw*, which only keeps
 //! a pattern from being saved.
 
-use std::fmt::Display;
-
 use super::content::{Content, Text, Value, fold_case};
+use super::error::{PatternError, PatternProblem};
 use super::matching::{Anchor, Comparison, FieldPattern, FieldPatterns, Literal, Test, TextTest};
 use super::value_set::{ValueSet, range_of};
 use super::wildcard::Wildcard;
@@ -13,24 +12,13 @@ use super::{PATTERN_BYTES_MAX, PATTERN_LEVELS_MAX};
 use crate::json;
 use crate::json::Decimal;
 
-const OPERATORS: &str = "exists, prefix, suffix, equals-ignore-case, anything-but, numeric, wildcard, cidr";
-
-/// Why a pattern is invalid.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{}{problem}", if path.is_empty() { String::new() } else { format!("{path}: ") })]
-pub struct PatternError {
-    /// The field of the pattern, such as `message.type`. Empty for the pattern itself.
-    path: String,
-    problem: String,
-}
-
 /// The names of the fields that lead to a part of the pattern.
 type Path<'a> = &'a [String];
 
 type Result<T> = std::result::Result<T, PatternError>;
 
-fn error<T>(path: Path<'_>, problem: impl Display) -> Result<T> {
-    Err(PatternError { path: path.join("."), problem: problem.to_string() })
+fn error<T>(path: Path<'_>, problem: PatternProblem) -> Result<T> {
+    Err(PatternError { path: path.join("."), problem })
 }
 
 /// A parsed pattern.
@@ -52,10 +40,10 @@ pub(super) struct Findings {
 pub(super) fn parse(text: &str) -> Result<Parsed> {
     let text = match json::compact(text.as_bytes()) {
         Ok(document) => document.as_str().to_owned(),
-        Err(problem) => return error(&[], format!("is not valid JSON: {problem}")),
+        Err(problem) => return error(&[], PatternProblem::NotJson(problem.to_string())),
     };
     if text.len() > PATTERN_BYTES_MAX {
-        return error(&[], format!("has {} bytes; the maximum is {PATTERN_BYTES_MAX}", text.len()));
+        return error(&[], PatternProblem::TooLarge { bytes: text.len() });
     }
     let (mut fields, mut findings) = (FieldPatterns::default(), Findings::default());
     findings.add_fields(&mut fields, &Content::verbatim(&text), &[], 1)?;
@@ -63,7 +51,7 @@ pub(super) fn parse(text: &str) -> Result<Parsed> {
 }
 
 impl Findings {
-    fn add_flaw(&mut self, path: Path<'_>, problem: impl Display) {
+    fn add_flaw(&mut self, path: Path<'_>, problem: PatternProblem) {
         self.flaw = self.flaw.take().or_else(|| error::<()>(path, problem).err());
     }
 
@@ -76,13 +64,13 @@ impl Findings {
         level: usize,
     ) -> Result<()> {
         let Value::Object(members) = content.value() else {
-            return error(path, "must be an object, such as {\"contact\":{\"status\":[\"open\"]}}");
+            return error(path, PatternProblem::NotAnObject);
         };
         if level > PATTERN_LEVELS_MAX {
-            return error(path, format!("is more than {PATTERN_LEVELS_MAX} levels deep"));
+            return error(path, PatternProblem::TooDeep);
         }
         if members.0.is_empty() {
-            return error(path, "is empty; name at least one field");
+            return error(path, PatternProblem::NoFields);
         }
         for (name, value) in &members.0 {
             let path = [path, &[shown(name)]].concat();
@@ -94,25 +82,22 @@ impl Findings {
             let mut parts: Vec<_> = name.0.splitn(PATTERN_LEVELS_MAX, |byte| *byte == b'.').collect();
             let last = parts.pop().unwrap_or_default();
             if last.contains(&b'.') {
-                self.add_flaw(&path, format!("is more than {PATTERN_LEVELS_MAX} levels deep"));
+                self.add_flaw(&path, PatternProblem::TooDeep);
             }
             let parent = parts.into_iter().fold(&mut *patterns, object_named);
             match value.value() {
                 Value::Object(_) => self.add_fields(object_named(parent, last), value, &path, level + 1)?,
-                Value::Array(tests) if tests.is_empty() => return error(&path, "is empty; list at least one value"),
+                Value::Array(tests) if tests.is_empty() => return error(&path, PatternProblem::NoValues),
                 Value::Array(tests) => {
                     let tests = tests.iter().map(|value| self.test(value, &path)).collect::<Result<_>>()?;
                     let is_same =
                         |(name, field): &(Box<[u8]>, _)| **name == *last && matches!(field, FieldPattern::AnyOf(_));
                     if parent.fields.iter().any(is_same) {
-                        self.add_flaw(
-                            &path,
-                            "is named twice, because a dot means nesting; write its values in one list",
-                        );
+                        self.add_flaw(&path, PatternProblem::NamedTwice);
                     }
                     parent.fields.push((last.into(), FieldPattern::AnyOf(Box::new(ValueSet::of(tests)))));
                 }
-                _ => return error(&path, "must be a list of values, such as [\"text\"], or an object"),
+                _ => return error(&path, PatternProblem::NotAList),
             }
         }
         Ok(())
@@ -120,9 +105,9 @@ impl Findings {
 
     /// The operand of `$or`.
     fn alternatives(&mut self, operand: &Content<'_>, path: Path<'_>, level: usize) -> Result<Vec<FieldPatterns>> {
-        let Value::Array(objects) = operand.value() else { return error(path, "must be a list of objects") };
+        let Value::Array(objects) = operand.value() else { return error(path, PatternProblem::AlternativesNotAList) };
         if objects.is_empty() {
-            return error(path, "is empty; list at least one object");
+            return error(path, PatternProblem::NoAlternatives);
         }
         let alternative = |object| {
             let mut patterns = FieldPatterns::default();
@@ -135,25 +120,25 @@ impl Findings {
     fn test(&mut self, content: &Content<'_>, path: Path<'_>) -> Result<Test> {
         let Value::Object(members) = content.value() else { return literal(content, path).map(Test::Equals) };
         let [(name, operand)] = &members.0[..] else {
-            return error(path, format!("has an object without exactly one operator; use one of {OPERATORS}"));
+            return error(path, PatternProblem::NotOneOperator);
         };
         match &*shown(name) {
             "exists" => match operand.value() {
                 Value::Constant("true") => Ok(Test::Exists(true)),
                 Value::Constant("false") => Ok(Test::Exists(false)),
-                _ => error(path, "exists must be true or false"),
+                _ => error(path, PatternProblem::InvalidExists),
             },
             "anything-but" => self.none_of(operand, path),
             "numeric" => {
                 let range = numeric(operand, path)?;
                 if range_of(range.clone()).is_empty() {
-                    self.add_flaw(path, "numeric can never match, because no number is in its range; check its bounds");
+                    self.add_flaw(path, PatternProblem::EmptyRange);
                 }
                 Ok(Test::Numeric(range))
             }
             "cidr" => match string_operand("cidr", operand, path)?.parse() {
                 Ok(network) => Ok(Test::Cidr(network)),
-                Err(_) => error(path, "cidr must be a network, such as \"10.0.0.0/24\" or \"2001:db8::1/128\""),
+                Err(_) => error(path, PatternProblem::InvalidCidr),
             },
             "exactly" => Ok(Test::Equals(Literal::Text(string_operand("exactly", operand, path)?.as_bytes().into()))),
             name => self.string_test(name, operand, path),
@@ -171,24 +156,23 @@ impl Findings {
 
     /// The operand of `anything-but`: a value, a list of values, or an operator for text with one or several strings.
     fn none_of(&mut self, operand: &Content<'_>, path: Path<'_>) -> Result<Test> {
-        let one_operator = "anything-but accepts one operator: prefix, suffix, equals-ignore-case or wildcard";
         let tests: Vec<_> = match operand.value() {
             Value::Object(members) => {
-                let [(name, texts)] = &members.0[..] else { return error(path, one_operator) };
+                let [(name, texts)] = &members.0[..] else { return error(path, PatternProblem::InvalidAnythingBut) };
                 let name = shown(name);
                 if !matches!(&*name, "prefix" | "suffix" | "equals-ignore-case" | "wildcard") {
-                    return error(path, one_operator);
+                    return error(path, PatternProblem::InvalidAnythingBut);
                 }
                 elements(texts).iter().map(|text| self.string_test(&name, text, path)).collect::<Result<_>>()?
             }
             _ => elements(operand).iter().map(|value| literal(value, path).map(Test::Equals)).collect::<Result<_>>()?,
         };
         if tests.is_empty() {
-            return error(path, "anything-but is empty; list at least one value");
+            return error(path, PatternProblem::EmptyAnythingBut);
         }
         let is_in_every_string = |test: &Test| matches!(test, Test::Text(TextTest { anchor: Anchor::Beginning | Anchor::End, text, .. }) if text.is_empty());
         if tests.iter().any(is_in_every_string) {
-            self.add_flaw(path, "anything-but with an empty prefix or suffix can never match a string; remove \"\"");
+            self.add_flaw(path, PatternProblem::EmptyAffix);
         }
         Ok(Test::NoneOf(tests))
     }
@@ -220,7 +204,7 @@ fn literal(content: &Content<'_>, path: Path<'_>) -> Result<Literal> {
         Value::Text(text) => Ok(Literal::Text(text.0.as_ref().into())),
         Value::Number(number) => Ok(Literal::Number(Decimal::parse(number))),
         Value::Constant(constant) => Ok(Literal::Constant((*constant).into())),
-        Value::Array(_) | Value::Object(_) => error(path, "has a list inside a list; write its values directly"),
+        Value::Array(_) | Value::Object(_) => error(path, PatternProblem::NestedList),
     }
 }
 
@@ -228,7 +212,7 @@ fn literal(content: &Content<'_>, path: Path<'_>) -> Result<Literal> {
 fn string_operand(operator: &str, operand: &Content<'_>, path: Path<'_>) -> Result<String> {
     match operand.value() {
         Value::Text(text) => Ok(shown(text)),
-        _ => error(path, format!("{operator} must be a string")),
+        _ => error(path, PatternProblem::NotAString(operator.to_owned())),
     }
 }
 
@@ -237,7 +221,7 @@ fn text_test(operator: &str, operand: &Content<'_>, path: Path<'_>) -> Result<Te
         "prefix" => Anchor::Beginning,
         "suffix" => Anchor::End,
         "equals-ignore-case" => Anchor::Whole,
-        _ => return error(path, format!("{operator:?} is not an operator; use one of {OPERATORS}")),
+        _ => return error(path, PatternProblem::UnknownOperator(operator.to_owned())),
     };
     // `{"prefix": {"equals-ignore-case": "a"}}`
     let inner = match operand.value() {
@@ -251,13 +235,13 @@ fn text_test(operator: &str, operand: &Content<'_>, path: Path<'_>) -> Result<Te
             let (text, ignores_case) = (shown(text), inner.is_some() || matches!(anchor, Anchor::Whole));
             Ok(TextTest { anchor, text: if ignores_case { fold_case(&text) } else { text }, ignores_case })
         }
-        _ => error(path, format!("{operator} must be a string")),
+        _ => error(path, PatternProblem::NotAString(operator.to_owned())),
     }
 }
 
 /// The operand of `numeric`: comparisons and numbers in turn, such as `[">", 0, "<=", 5]`.
 fn numeric(operand: &Content<'_>, path: Path<'_>) -> Result<Vec<(Comparison, Decimal)>> {
-    let invalid = || error(path, "numeric must be a list such as [\">\", 0, \"<=\", 5], with = < <= > or >=");
+    let invalid = || error(path, PatternProblem::InvalidNumeric);
     let Value::Array(elements) = operand.value() else { return invalid() };
     let mut range = Vec::new();
     for pair in elements.chunks(2) {

@@ -240,9 +240,32 @@ fn a_path_that_neither_sample_nor_schema_has_is_named_with_the_nearest() {
         ("thread.replies.replies.title", None),
         ("labels.any", None),
     ] {
-        let pattern = Pattern::parse(&json!({"$or": [{path: [1]}, {"event_id": [1]}]}).to_string()).expect("valid");
-        let unknown = pattern.unknown_paths(&description);
-        let unknown: Vec<_> = unknown.iter().map(|it| (it.path.as_str(), it.nearest.as_str())).collect();
-        assert_eq!(unknown, Vec::from_iter(nearest.map(|nearest| (path, nearest))));
+        let pattern = json!({"$or": [{path: [1, "1"]}, {"event_id": ["1"]}]});
+        let warnings = Pattern::parse(&pattern.to_string()).expect("valid").warnings(&description);
+        let found: Vec<_> = warnings.into_iter().map(|it| (it.path, it.mismatch)).collect();
+        let expected = nearest.map(|nearest| (path.to_owned(), Mismatch::UnknownPath { nearest: nearest.to_owned() }));
+        assert_eq!(found, Vec::from_iter(expected));
+    }
+}
+
+#[test]
+fn a_test_for_another_kind_of_value_gets_a_warning() {
+    let sample = json!({"total": "19.90", "count": 2, "paid": true, "note": null, "tags": ["a"], "id": 7}).to_string();
+    let schema = json!({"properties": {"id": {"type": ["integer", "string"]}, "code": {"type": ["string", "null"]}}});
+    let description = Description { sample, schema: Some(schema), ..Description::bare(EventType::trusted("a")) };
+    for (pattern, kind) in [
+        (json!({"total": [{"numeric": [">", 100]}]}), Some(ValueKind::Text)),
+        (json!({"total": [19.9]}), Some(ValueKind::Text)),
+        (json!({"tags": [true]}), Some(ValueKind::Text)),
+        (json!({"code": [1]}), Some(ValueKind::Text)),
+        (json!({"count": ["2"]}), Some(ValueKind::Number)),
+        (json!({"$or": [{"count": [{"prefix": "2"}]}, {"count": [2]}]}), Some(ValueKind::Number)),
+        (json!({"paid": ["true"]}), Some(ValueKind::Boolean)),
+        (json!({"total": [{"wildcard": "*.00"}], "count": ["2", 3], "paid": [false], "id": ["7"]}), None),
+        (json!({"total": [null], "count": [{"exists": false}], "paid": [{"anything-but": 1}], "note": [1]}), None),
+    ] {
+        let warnings = Pattern::parse(&pattern.to_string()).expect("valid").warnings(&description);
+        let found: Vec<_> = warnings.into_iter().map(|it| it.mismatch).collect();
+        assert_eq!(found, Vec::from_iter(kind.map(Mismatch::OtherKind)), "{pattern}");
     }
 }

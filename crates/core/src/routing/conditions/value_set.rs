@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 
 use super::content::{Content, Value};
 use super::matching::{Anchor, Comparison, Literal, Test, TextTest};
+use super::paths::ValueKind;
 use super::wildcard::Wildcard;
 use crate::json::Decimal;
 
@@ -95,6 +96,24 @@ impl ValueSet {
         let Some(field) = field else { return self.has_missing_field };
         // Only a value that a test can pass exists: no object and no empty list.
         has_scalar(field, &|scalar| self.contains(scalar)) || self.has_missing_field && !has_scalar(field, &|_| true)
+    }
+
+    /// Whether a field whose values are of this kind can match. It may also be missing or null.
+    pub fn can_match(&self, kind: ValueKind) -> bool {
+        let matches_any_kind = self.has_every_value || !self.complements.is_empty();
+        let matches_without_value = self.has_missing_field || self.constants.contains("null");
+        let has_test_for_kind = match kind {
+            ValueKind::Text => self.has_test_for_text(),
+            ValueKind::Number => !self.numbers.0.is_empty(),
+            ValueKind::Boolean => !self.constants.is_empty(),
+        };
+        matches_any_kind || matches_without_value || has_test_for_kind
+    }
+
+    fn has_test_for_text(&self) -> bool {
+        let has_whole_texts = !self.texts.is_empty() || !self.folded_texts.is_empty();
+        let has_affixes = !self.affixes.is_empty() || !self.folded_affixes.is_empty();
+        has_whole_texts || has_affixes || !self.wildcards.is_empty() || !self.addresses.0.is_empty()
     }
 
     fn contains(&self, scalar: &Content<'_>) -> bool {

@@ -2,6 +2,8 @@
 
 use memchr::memmem;
 
+use super::error::PatternProblem;
+
 /// A text with wildcards.
 #[derive(Debug)]
 pub(super) struct Wildcard {
@@ -13,13 +15,13 @@ pub(super) struct Wildcard {
 
 impl Wildcard {
     /// Parses the operand of `wildcard`, or says what is wrong with it.
-    pub fn parse(text: &str) -> Result<Self, &'static str> {
+    pub fn parse(text: &str) -> Result<Self, PatternProblem> {
         let mut wildcard = Self { first: String::new(), after_stars: Vec::new() };
         let mut characters = text.chars();
         while let Some(character) = characters.next() {
             let literal = match character {
                 '*' if wildcard.after_stars.last().is_some_and(String::is_empty) => {
-                    return Err("wildcard has two stars in a row; one stands for any characters");
+                    return Err(PatternProblem::TwoStars);
                 }
                 '*' => {
                     wildcard.after_stars.push(String::new());
@@ -28,7 +30,7 @@ impl Wildcard {
                 '\\' => characters
                     .next()
                     .filter(|escaped| matches!(escaped, '*' | '\\'))
-                    .ok_or("in wildcard, a backslash must be followed by a star or another backslash")?,
+                    .ok_or(PatternProblem::InvalidEscape)?,
                 other => other,
             };
             wildcard.after_stars.last_mut().unwrap_or(&mut wildcard.first).push(literal);

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 
 use recadero_core::process::clock::HOUR_MS;
-use recadero_core::store::condition_counts::{ConditionCounts, ConditionHour};
+use recadero_core::routing::categories::Category;
+use recadero_core::store::condition_counts::{ConditionCounts, ConditionHour, add_categories};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats, STATS_HOURS};
 
 /// The statistics of an endpoint, by the number of the hour since the Unix epoch.
 #[derive(Default)]
 pub struct Statistics {
     by_hour: BTreeMap<u64, HourStats>,
-    conditions_by_hour: BTreeMap<u64, ConditionCounts>,
+    conditions_by_hour: BTreeMap<u64, ConditionHour>,
 }
 
 impl Statistics {
@@ -33,15 +34,19 @@ impl Statistics {
     }
 
     /// Adds to the counts of conditions in the current hour, and deletes those that are too old to be shown.
-    pub fn count_conditions(&mut self, now_ms: u64, counts: ConditionCounts) {
+    pub fn count_conditions(&mut self, now_ms: u64, counts: ConditionCounts, excluded: &[Category]) {
         self.conditions_by_hour.retain(|hour, _| *hour >= first_hour(now_ms));
-        *self.conditions_by_hour.entry(now_ms / HOUR_MS).or_default() += counts;
+        let number = now_ms / HOUR_MS;
+        let empty =
+            ConditionHour { hour_ms: number * HOUR_MS, counts: ConditionCounts::default(), excluded: Vec::new() };
+        let hour = self.conditions_by_hour.entry(number).or_insert(empty);
+        hour.counts += counts;
+        add_categories(&mut hour.excluded, excluded);
     }
 
     /// Returns the counts of conditions in the last 24 hours, oldest first.
     pub fn condition_hours(&self, now_ms: u64) -> Vec<ConditionHour> {
-        let hours = self.conditions_by_hour.range(first_hour(now_ms)..);
-        hours.map(|(hour, counts)| ConditionHour { hour_ms: hour * HOUR_MS, counts: *counts }).collect()
+        self.conditions_by_hour.range(first_hour(now_ms)..).map(|(_, hour)| hour.clone()).collect()
     }
 }
 
