@@ -23,6 +23,7 @@ const ENDPOINTS_AT_ONCE: usize = 4;
 const EXAMPLES: &str = "\
 Examples:
   recadero events list --workspace acme --contains 1234 --since 24h     Find the events about an order
+  recadero events list --workspace acme --contact-contains 'Ana Tan'    Find the events of a person
   recadero events show --workspace acme evt-1                           See who got one, and its payload
   recadero events resend --workspace acme evt-1 --endpoint ep_…         Send it to one endpoint again
   recadero events skip --workspace acme evt-1 --endpoint ep_…           Let the events behind it pass";
@@ -86,6 +87,9 @@ struct List {
     /// Only events with these whole words in a value of their payload, ignoring case; requires the scope payloads:read
     #[arg(long, value_name = "TEXT", value_parser = search_term, allow_negative_numbers = true)]
     contains: Option<String>,
+    /// Only events whose contact has this name, phone number or e-mail address, however it is written; requires the scope payloads:read
+    #[arg(long, value_name = "TEXT", value_parser = search_term)]
+    contact_contains: Option<String>,
     /// Only events received since then: a time such as 2026-01-31T08:00:00Z, yesterday, or 2h for two hours ago
     #[arg(long, value_name = "TIME", value_parser = flags::time)]
     since: Option<u64>,
@@ -168,7 +172,7 @@ impl Target {
     }
 }
 
-fn event_id(text: &str) -> Result<EventId, &'static str> {
+pub fn event_id(text: &str) -> Result<EventId, &'static str> {
     EventId::parse(text.trim()).ok_or("expected 1 to 128 visible ASCII characters")
 }
 
@@ -200,6 +204,7 @@ async fn list(options: &List) -> anyhow::Result<()> {
             ("event_type", options.event_type.clone()),
             ("contact_id", options.contact_id.clone()),
             ("contains", options.contains.clone()),
+            ("contact_contains", options.contact_contains.clone()),
             ("since", options.since.map(rfc3339)),
             ("until", options.until.map(rfc3339)),
             ("payloads", options.payloads.then(|| "true".to_owned())),

@@ -122,7 +122,7 @@ module.exports = (shared) => describe("lists", { concurrency: false }, () => {
             await page.getByLabel("Name, phone, text or ID").fill("Marta");
             await page.keyboard.press("Enter");
             await page.waitForURL(`**${WORKSPACE}/events?query=Marta`);
-            assert.deepEqual(new Set(await page.locator("#found-rows .contact").allTextContents()), new Set(["Marta Gil"]));
+            assert.deepEqual(new Set(await page.locator("#found-contact-rows .contact").allTextContents()), new Set(["Marta Gil"]));
         });
     }
 

@@ -185,7 +185,7 @@ pub async fn descending(view: View<'_>, query: &EventQuery) -> Result<EventPage>
 async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Result<Listed> {
     let direction = if query.is_ascending { Direction::Forward } else { Direction::Backward };
     let contact = query.contact;
-    let with_payloads = query.with_payloads || query.contains.is_some();
+    let with_payloads = query.with_payloads || query.is_search();
     let mut walk = Walk::new(view, Wanted { direction, positions, period: query.period(), contact, with_payloads });
     let mut listed = Listed::default();
     let mut bytes = 0;
@@ -197,7 +197,7 @@ async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Res
         }
         if let Some(mut event) = examined.event
             && query.event_type.as_ref().is_none_or(|wanted| wanted == event.event_type.as_str())
-            && query.contains.as_ref().is_none_or(|term| term.is_in_using(&event.body, &mut search_buffer))
+            && query.contains.iter().all(|term| term.is_in_using(&event.body, &mut search_buffer))
         {
             if is_full || bytes >= PAGE_BYTES_MAX {
                 return Ok(Listed { has_more: true, ..listed });

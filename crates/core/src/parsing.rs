@@ -1,5 +1,6 @@
 //! Text from outside: how it is read, checked, compared and shown.
 
+pub mod contact;
 pub mod host;
 pub mod input;
 pub mod mail_address;

@@ -163,7 +163,8 @@ async fn the_search_field_finds_a_person_as_people_type_and_contains_stays_exact
     for (typed, in_console, in_api) in [
         ("José Núñez", "recent filed", ""),
         ("Jose", "recent namesake filed", "namesake"),
-        ("+34 600 11 00 01", "recent filed", ""),
+        ("+34 600 11 00 01", "recent filed", "recent filed"),
+        ("600-11-00-01", "recent filed", ""),
         ("José García", "", ""),
     ] {
         let text: String = url::form_urlencoded::byte_serialize(typed.as_bytes()).collect();

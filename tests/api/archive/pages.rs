@@ -58,7 +58,7 @@ async fn rows_name_the_contact_from_the_archive_to_those_who_may_read_payloads(k
         let page = owner.get(&format!("{EVENTS}?query={query}")).await.text;
         assert!(page.contains("<bdi>Marta Gil</bdi>") && page.contains("Name, phone, text or ID"), "{query}: {page}");
     }
-    let quoted = owner.get(&format!("{EVENTS}?query=%22Marta+Gil%22")).await.text;
+    let quoted = owner.get(&format!("{EVENTS}?query=%22Marta+Ruiz%22")).await.text;
     assert!(quoted.contains("Try without them.") && quoted.contains("Results from all webhooks"), "{quoted}");
     let page = staff(&it).await.get(EVENTS).await.text;
     assert_eq!(rows(&page), ["old Delivered"]);

@@ -54,7 +54,7 @@ fn all_between<'a>(page: &'a str, from: &str, to: &str) -> Vec<&'a str> {
 }
 
 fn in_rows<'a>(page: &'a str, from: &str, to: &str) -> Vec<&'a str> {
-    all_between(all_between(page, "<table", "</table>")[0], from, to)
+    all_between(page, "<table", "</table>").into_iter().flat_map(|table| all_between(table, from, to)).collect()
 }
 
 /// The links of the states, such as `Dropped <b>2</b>`, and the current one.

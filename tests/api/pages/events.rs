@@ -28,8 +28,8 @@ pub fn rows(page: &str) -> Vec<String> {
     let between = |row: &str, start: &str, end: char| {
         row.split_once(start).unwrap().1.split_once('>').unwrap().1.split(end).next().unwrap().to_owned()
     };
-    let table = page.split_once("id=\"found-rows\"").unwrap().1.split("</tbody>").next().unwrap();
-    let rows = table.split("<tr>").skip(1);
+    let table = |id: &str| page.split_once(&format!("id=\"{id}\"")).unwrap().1.split("</tbody>").next().unwrap();
+    let rows = ["found-contact-rows", "found-rows"].into_iter().flat_map(|id| table(id).split("<tr>").skip(1));
     rows.map(|row| format!("{} {}", between(row, "<code", '<'), between(row, "class=\"state", '<'))).collect()
 }
 

@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use recadero_core::flow::rate_limiter::{Rate, RateLimiter};
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
-use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
+use recadero_core::parsing::search_term::{Place, SearchTerm, TERM_CHARS_MAX};
 use recadero_core::process::clock::rfc3339;
 use recadero_core::store::event_log::{Delivery, EventQuery, LogCursor, LoggedEvent};
 use recadero_core::store::journal::Gap;
@@ -197,7 +197,7 @@ impl From<Delivery> for DeliveryView {
 /// A page examines a bounded number of events. With a filter, it can have fewer items than `limit`, or none, and still have a
 /// `next_cursor`.
 ///
-/// `contains` searches the payloads. A workspace can ask for 60 such pages at once, and then for 2 per second.
+/// `contains` and `contact_contains` search the payloads. A workspace can ask for 60 such pages at once, and then for 2 per second.
 ///
 /// To follow the log, set `order=asc`. Each page then has a `next_cursor`, which later returns the events that have come since.
 /// A workspace can ask for 20 such pages per second. Above this limit, the response is 429 `rate_limited`.
@@ -216,6 +216,8 @@ impl From<Delivery> for DeliveryView {
 /// - A word is a run of letters and digits. In Chinese, Japanese, Korean, Thai and Lao, a match can begin and end
 ///   anywhere.
 /// - Accents count. Strings are compared after their escapes are decoded, and numbers as they are written.
+/// - A phone number with a space, a parenthesis or a plus sign is found however its digits are grouped, with or without its
+///   country code.
 /// - The search is audited as a read of payloads, even if nothing matches. Its text is in no log, trace or audit entry
 ///   of Recadero, but a proxy may log the URL.
 #[utoipa::path(
@@ -233,6 +235,10 @@ impl From<Delivery> for DeliveryView {
         ("contains" = Option<String>, Query, nullable = false, min_length = 1, max_length = 256,
             description = "Only return events with this text in a value of their payload, as whole words and ignoring case. \
                 `1234` finds `1234` and `\"order-1234\"`, but not `51234`. This needs the scope `payloads:read`."),
+        ("contact_contains" = Option<String>, Query, nullable = false, min_length = 1, max_length = 256,
+            description = "Only return events whose `contact` has all of these words in its own fields, such as a name or a phone \
+                number. Accents do not count, and neither do objects such as `contact.assignee`. It is limited and audited \
+                like `contains`. With both, an event must match both."),
         ("order" = Option<String>, Query, nullable = false, pattern = "^(asc|desc)?$",
             description = "`desc` for the newest event first, or `asc` for the oldest. Defaults to `desc`."),
         ("payloads" = Option<bool>, Query, nullable = false,
@@ -257,7 +263,7 @@ pub async fn list(
         return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
     }
     let reader = Proof::Token(&caller);
-    let is_search = query.contains.is_some();
+    let is_search = query.is_search();
     let page = if is_search {
         service.search_payloads(&workspace, reader, &query).await?
     } else {
@@ -359,6 +365,7 @@ fn read_query(service: &Service, workspace: &WorkspaceId, params: &Params) -> Re
         "event_type",
         "contact_id",
         "contains",
+        "contact_contains",
         "since",
         "until",
         "order",
@@ -368,15 +375,17 @@ fn read_query(service: &Service, workspace: &WorkspaceId, params: &Params) -> Re
         return Err(Problem::with_field(Code::InvalidQuery, "event_type", "has a wildcard or a comma; name one type"));
     }
     let (since_ms, until_ms) = time_span(params)?;
-    let invalid_term =
-        || Problem::with_field(Code::InvalidQuery, "contains", format!("must have 1 to {TERM_CHARS_MAX} characters"));
+    let term = |name: &'static str, parse: fn(&str) -> Option<SearchTerm>| {
+        let invalid =
+            || Problem::with_field(Code::InvalidQuery, name, format!("must have 1 to {TERM_CHARS_MAX} characters"));
+        params.get_even_if_empty(name).map(|text| parse(text).ok_or_else(invalid)).transpose()
+    };
+    let contains = term("contains", SearchTerm::new)?;
+    let contact_contains = term("contact_contains", |text| SearchTerm::keywords(text, Place::Contact))?;
     Ok(EventQuery {
         event_type: params.event_type(&service.event_types).map(str::to_owned),
         contact: params.get("contact_id").map(ContactHash::of),
-        contains: params
-            .get_even_if_empty("contains")
-            .map(|text| SearchTerm::new(text).ok_or_else(invalid_term))
-            .transpose()?,
+        contains: contains.into_iter().chain(contact_contains).collect(),
         since_ms,
         until_ms,
         cursor: params.cursor(|text| LogCursor::parse(text.strip_suffix(&format!("@{workspace}")).unwrap_or(text)))?,
@@ -407,7 +416,7 @@ impl Service {
         query: &EventQuery,
     ) -> Result<Events, Problem> {
         if !reader.access().has(Scopes::PAYLOADS_READ) {
-            let detail = "this token lacks the scope payloads:read, which `contains` needs";
+            let detail = "this token lacks the scope payloads:read, which a search of payloads needs";
             return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
         }
         self.require_event_log()?;
@@ -444,7 +453,7 @@ impl Service {
             actor: std::mem::discriminant(reader.actor()),
             token_name: reader.actor().token_name().map(str::to_owned),
             is_console: reader.is_console(),
-            is_search: query.contains.is_some(),
+            is_search: query.is_search(),
         };
         self.limiters.event_log.audited.try_consume(read, AUDITED_EVERY_SECONDS, self.clock.monotonic()).is_ok()
     }

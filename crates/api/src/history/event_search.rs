@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use recadero_core::ids::WorkspaceId;
-use recadero_core::parsing::search_term::SearchTerm;
+use recadero_core::parsing::search_term::{Place, SearchTerm};
 use recadero_core::store::event_log::EventQuery;
 use recadero_history::Events;
 
@@ -27,7 +27,8 @@ pub enum Stage {
     Ids,
     /// It looks for more events with this id, after earlier steps have found some.
     MoreIds,
-    Payloads,
+    /// It looks for its words at this place of the payloads.
+    Payloads(Place),
 }
 
 /// Whether a step has searched the payloads, or why not.
@@ -56,9 +57,11 @@ impl Service {
             return Ok((self.history(workspace).events(&search.query).await?, None));
         }
         let mut found = Events::default();
-        let mut query = EventQuery { contains: SearchTerm::keywords(search.text), ..search.query.clone() };
+        let place = if let Stage::Payloads(place) = search.stage { place } else { Place::Anywhere };
+        let mut query =
+            EventQuery { contains: Vec::from_iter(SearchTerm::keywords(search.text, place)), ..search.query.clone() };
         let mut needs_payloads = true;
-        if search.stage != Stage::Payloads {
+        if matches!(search.stage, Stage::Ids | Stage::MoreIds) {
             found = self.history(workspace).search(search.text, &search.query, search.stage == Stage::MoreIds).await?;
             needs_payloads = search.stage == Stage::Ids && found.has_ended_empty();
             query.cursor = None;
@@ -69,7 +72,7 @@ impl Service {
             PayloadSearch::NoAccess
         } else if !self.logs_payloads(workspace).await? {
             PayloadSearch::NotKept
-        } else if query.contains.is_none() {
+        } else if !query.is_search() {
             PayloadSearch::TooLong
         } else if !needs_payloads {
             PayloadSearch::NotNeeded

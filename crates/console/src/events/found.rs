@@ -1,6 +1,11 @@
 //! A list of a workspace's events with what became of each: the newest, or those that a search has found.
 //!
 //! The list says how far the search has looked, so that "no event" can be believed. Below a complete result, that is folded away.
+//!
+//! The events of a contact who has the words come first, in a table of their own. If other events fill the page, further
+//! steps look only for such contacts, and a link leads to the rest of the others.
+//!
+//! Rejected: a first pass for contacts. The search for an order would read the whole log twice.
 
 use std::sync::Arc;
 
@@ -11,7 +16,8 @@ use recadero_api::history::event_search::PayloadSearch;
 use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
-use recadero_core::parsing::search_term::TERM_CHARS_MAX;
+use recadero_core::parsing::contact::Contact;
+use recadero_core::parsing::search_term::{Place, SearchTerm, TERM_CHARS_MAX};
 use recadero_core::store::event_log::{Delivery, LoggedEvent};
 use recadero_history::{Cause, Events, Limit, Missing};
 
@@ -40,12 +46,16 @@ const NAMES_MAX: usize = 2;
 #[template(path = "console/events/found_events.html")]
 pub struct FoundEvents {
     texts: &'static Texts,
+    /// The events whose contact has the words, and all others.
+    contact_rows: Vec<Row>,
     rows: Vec<Row>,
     /// What is said if there is no event, in this step or in earlier ones.
     nothing: Option<Text>,
     continuation: Option<Continuation>,
     /// The next page.
     older: Option<String>,
+    /// The next page of the other events, once the search has gone on without them.
+    older_others: Option<String>,
     /// Why the bodies were not searched, if a later try can succeed.
     interruption: Option<Text>,
     /// The page that searches the bodies, if this one has not.
@@ -97,16 +107,26 @@ impl FoundEvents {
         let href =
             |query: SearchQuery| format!("{}/workspaces/{workspace}/events?{}", page.base(), query.to_url_query());
 
+        let is_in_bodies = payloads == Some(PayloadSearch::Done);
+        let in_contact = if is_in_bodies { SearchTerm::keywords(&query.text, Place::Contact) } else { None };
+        let is_of_contact = |row: &LoggedEvent| in_contact.as_ref().is_some_and(|term| term.is_in(&row.event.body));
+        let is_of_other_contact = |row: &LoggedEvent| Contact::of(&row.event.body).is_some() && !is_of_contact(row);
+
         let mut continuation = None;
         let mut older = None;
+        let mut older_others = query.for_others();
         if found.next.is_some() {
             let shown = query.found.unwrap_or(0).saturating_add(found.rows.len());
-            let is_in_bodies = payloads == Some(PayloadSearch::Done);
-            let next = SearchQuery { cursor: found.next, is_in_bodies, ..query.clone() };
+            let place = query.place.or(is_in_bodies.then_some(Place::Anywhere));
+            let next = SearchQuery { cursor: found.next, place, ..query.clone() };
             if found.has_stopped_early && shown < PAGE_ROWS {
-                continuation = Some(Continuation::new(texts, href(SearchQuery { found: Some(shown), ..next }), params));
+                continuation = Some(SearchQuery { found: Some(shown), ..next });
+            } else if place == Some(Place::Anywhere) && found.rows.iter().any(is_of_other_contact) {
+                let for_contacts = next.for_contacts();
+                older_others = for_contacts.for_others();
+                continuation = Some(for_contacts);
             } else {
-                older = Some(href(SearchQuery { found: None, is_later_page: true, ..next }));
+                older = Some(SearchQuery { found: None, is_later_page: true, ..next });
             }
         }
         let interruption = match payloads {
@@ -121,24 +141,31 @@ impl FoundEvents {
         let mut nothing = None;
         if found.has_ended_empty() && !query.has_found() && interruption.is_none() {
             nothing = Some(why_nothing(texts, query, &found.missing));
-            if payloads == Some(PayloadSearch::Done) && query.text.contains(['"', '“', '«']) {
+            if is_in_bodies && query.text.contains(['"', '“', '«']) {
                 reach.notes.insert(0, (own.quoted.to_owned(), None));
             }
             if payloads == Some(PayloadSearch::NoLog) {
                 reach.notes.push((own.unwanted_not_kept.to_owned(), None));
             }
         }
+        let is_empty_later_page = query.is_later_page && query.found.unwrap_or(0) == 0 && found.has_ended_empty();
+        if is_empty_later_page && interruption.is_none() {
+            nothing = Some(own.no_older);
+        }
         if found.rows.len() > STORED_ROWS_MAX {
             reach.notes.push(((own.newest)(STORED_ROWS_MAX, found.rows.len()), None));
             reach.is_cut_short = true;
             found.rows.truncate(STORED_ROWS_MAX);
         }
+        let (of_contacts, others) = found.rows.into_iter().partition(is_of_contact);
         Ok(Self {
             texts,
-            rows: rows(service, page, workspace, found.rows).await?,
+            contact_rows: rows(service, page, workspace, of_contacts).await?,
+            rows: rows(service, page, workspace, others).await?,
             nothing,
-            continuation,
-            older,
+            continuation: continuation.map(|step| Continuation::new(texts, href(step), params)),
+            older: older.map(href),
+            older_others: older_others.map(href),
             interruption,
             bodies: offers_bodies.then(|| href(query.in_bodies())),
             reach,
@@ -152,7 +179,7 @@ impl FoundEvents {
 
     /// The page of the event with this id, if nothing else was found or can follow.
     pub fn only_path(&self, id: &str) -> Option<&str> {
-        let is_last = self.continuation.is_none() && self.older.is_none();
+        let is_last = self.continuation.is_none() && self.older.is_none() && self.contact_rows.is_empty();
         match &self.rows[..] {
             [only] if is_last && only.id.as_str() == id => Some(&only.path),
             _ => None,
@@ -170,7 +197,11 @@ fn note_on_bodies(
     let texts = &texts.workspace_events;
     let reason = match payloads? {
         PayloadSearch::Done => {
-            let since_ms = found.next.map(|next| next.at_ms).or(found.missing.kept_since_ms().max(query.since_ms));
+            let since_ms = query
+                .others
+                .or(found.next)
+                .map(|next| next.at_ms)
+                .or(found.missing.kept_since_ms().max(query.since_ms));
             return Some((texts.bodies_searched.to_owned(), since_ms.map(Timestamp)));
         }
         PayloadSearch::NoLog => texts.bodies_no_log.to_owned(),

@@ -7,6 +7,7 @@
 //! surrogates and the huge exponents that events may have.
 
 mod keywords;
+mod phone;
 
 use std::fmt;
 
@@ -16,6 +17,7 @@ use unicode_normalization::char::is_combining_mark;
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use self::keywords::Keywords;
+use self::phone::Phone;
 
 /// The longest term.
 pub const TERM_CHARS_MAX: usize = 256;
@@ -29,10 +31,20 @@ pub struct SearchTerm {
     wanted: Wanted,
 }
 
+/// Where a payload must have keywords.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Place {
+    Anywhere,
+    /// All of them are in the fields of its [contact](super::contact).
+    Contact,
+    /// It has all of them, and its contact does not.
+    Elsewhere,
+}
+
 #[derive(Clone)]
 enum Wanted {
     Phrase(Phrase),
-    Keywords(Keywords),
+    Keywords(Keywords, Place),
 }
 
 /// A text that must be within one value, with its accents.
@@ -40,6 +52,8 @@ enum Wanted {
 struct Phrase {
     folded: String,
     with_boundaries: String,
+    /// If the text is a phone number, a value can also have it in another spelling.
+    phone: Option<Phone>,
 }
 
 impl SearchTerm {
@@ -49,8 +63,8 @@ impl SearchTerm {
     }
 
     /// Like [`SearchTerm::new`], but the words can be in different values, and accents do not count.
-    pub fn keywords(text: &str) -> Option<Self> {
-        Some(Self { wanted: Wanted::Keywords(Keywords::new(trimmed(text)?)) })
+    pub fn keywords(text: &str, place: Place) -> Option<Self> {
+        Some(Self { wanted: Wanted::Keywords(Keywords::new(trimmed(text)?), place) })
     }
 
     /// Whether a value of the payload has the term. The names of fields are not searched.
@@ -63,7 +77,11 @@ impl SearchTerm {
         let Ok(json) = str::from_utf8(payload) else { return false };
         match &self.wanted {
             Wanted::Phrase(phrase) => phrase.is_in(json, buffer),
-            Wanted::Keywords(keywords) => keywords.are_in(json, buffer),
+            Wanted::Keywords(keywords, Place::Anywhere) => keywords.are_in(json, buffer),
+            Wanted::Keywords(keywords, Place::Contact) => keywords.are_in_contact(json, buffer),
+            Wanted::Keywords(keywords, Place::Elsewhere) => {
+                keywords.are_in(json, buffer) && !keywords.are_in_contact(json, buffer)
+            }
         }
     }
 }
@@ -77,7 +95,8 @@ impl Phrase {
     fn new(text: &str) -> Self {
         let mut folded = String::new();
         fold(text, &mut folded);
-        Self { with_boundaries: with_boundaries(&folded), folded }
+        let phone = Phone::of_phrase(&folded);
+        Self { with_boundaries: with_boundaries(&folded), folded, phone }
     }
 
     fn is_in(&self, mut json: &str, folded: &mut String) -> bool {
@@ -86,6 +105,9 @@ impl Phrase {
             fold_value(value, fold, folded);
             // The first test is cheap, and almost all values fail it.
             if folded.contains(&self.folded) && with_boundaries(folded).contains(&self.with_boundaries) {
+                return true;
+            }
+            if self.phone.as_ref().is_some_and(|phone| phone.is_in(folded)) {
                 return true;
             }
         }
@@ -197,11 +219,18 @@ fn with_boundaries(folded: &str) -> String {
     marked
 }
 
+fn splits_word(text: &str, at: usize) -> bool {
+    text[..at].ends_with(is_part_of_word) && text[at..].starts_with(is_part_of_word)
+}
+
+fn is_part_of_word(letter: char) -> bool {
+    letter.is_alphanumeric() && !lacks_spaces(letter)
+}
+
 /// Thai, Lao, Japanese and Chinese have no spaces between words, and Korean attaches endings to numbers. A match can
 /// therefore begin and end anywhere in them.
-fn is_part_of_word(letter: char) -> bool {
-    let lacks_spaces = matches!(letter, '\u{e00}'..='\u{eff}' | '\u{3000}'..='\u{9fff}' | '\u{ac00}'..='\u{d7a3}');
-    letter.is_alphanumeric() && !lacks_spaces
+fn lacks_spaces(letter: char) -> bool {
+    matches!(letter, '\u{e00}'..='\u{eff}' | '\u{3000}'..='\u{9fff}' | '\u{ac00}'..='\u{d7a3}')
 }
 
 #[cfg(test)]
@@ -230,6 +259,8 @@ mod tests {
             ("@Example.com", r#""ana@example.COM""#),
             ("NÚÑEZ", r#""Ana N\u00fan\u0303ez""#),
             ("STRASSE", r#""Straße""#),
+            ("600 11 00 01", r#""+34600110001""#),
+            ("+34600110001", r#""600.11.00.01""#),
             ("ΟΔΟΣ", r#""οδος""#),
             ("a/b \"c\"", r#""a\/b \"c\": d""#),
         ] {
@@ -242,6 +273,8 @@ mod tests {
         for (term, value) in [
             ("1234", r#"[51234, "12345", "é1234", "\u1234", {"1234": 1}]"#),
             ("name", "1"),
+            ("1234-5678", "12345678"),
+            ("10.0.0.123", r#""100.0.12.3""#),
             ("1,2", "[1,2]"),
             ("a b", r#"["a", "b"]"#),
             ("\"", r#""a""#),

@@ -17,8 +17,8 @@ pub const LISTED_DELIVERIES_MAX: usize = 20;
 pub struct EventQuery {
     pub event_type: Option<String>,
     pub contact: Option<ContactHash>,
-    /// Events whose payload is kept and has this term.
-    pub contains: Option<SearchTerm>,
+    /// Events whose payload is kept and has all of these terms.
+    pub contains: Vec<SearchTerm>,
     /// Events received at or after this time, in Unix milliseconds.
     pub since_ms: Option<u64>,
     /// Events received before this time, in Unix milliseconds.
@@ -33,6 +33,11 @@ pub struct EventQuery {
 }
 
 impl EventQuery {
+    /// Whether it searches the payloads.
+    pub fn is_search(&self) -> bool {
+        !self.contains.is_empty()
+    }
+
     /// When the events were received, in Unix milliseconds.
     pub fn period(&self) -> Range<u64> {
         self.since_ms.unwrap_or(0)..self.until_ms.unwrap_or(u64::MAX)

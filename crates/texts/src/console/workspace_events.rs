@@ -27,6 +27,11 @@ texts! {
         deleted_webhook { en: "Deleted webhook", es: "Webhook eliminado" }
         more_webhooks { en: "Further webhooks got it too.", es: "También se envió a más webhooks." }
         older { en: "Older events", es: "Eventos anteriores" }
+        no_older { en: "There are no older events.", es: "No hay eventos anteriores." }
+        /// The two tables of a search, and the link that continues the second.
+        of_contacts { en: "Events of matching contacts", es: "Eventos de los contactos que coinciden" }
+        mentions { en: "Other events with these words", es: "Otros eventos con estas palabras" }
+        older_mentions { en: "More events with these words", es: "Más eventos con estas palabras" }
 
         empty_period { en: "The period must end after it begins.", es: "El final del periodo debe ser posterior a su inicio." }
         search_bodies { en: "Search the bodies for this text", es: "Buscar este texto en el cuerpo de los eventos" }

@@ -1,8 +1,9 @@
 //! The forgiving search of the console: each word that a person has typed must be in some value of the payload.
 //!
 //! - Case and accents do not count, so `jose nunez` finds the first name `José` with the last name `Núñez`.
-//! - Words in quotation marks must follow each other in one value.
-//! - A phone number is one keyword, however its digits are grouped. Its country code may be left out.
+//! - Words in quotation marks must follow each other in one value. The contact's whole name counts as a value, in both
+//!   orders and also without spaces, as Chinese names are written.
+//! - A [phone number](super::phone) is one keyword.
 //!
 //! The values are folded once into one text, and the first keyword that it lacks ends the search. More keywords
 //! therefore cost almost nothing.
@@ -13,22 +14,14 @@
 //! - The folding of `search_text`, which is made for a few short names and allocates for each.
 
 use std::iter;
-use std::ops::RangeInclusive;
 
-use unicode_normalization::char::decompose_canonical;
+use unicode_normalization::char::{decompose_canonical, decompose_compatible};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
-use super::{fold_letters, fold_value, is_part_of_word, next_value};
-
-/// How many digits a phone number has. Shorter and longer numbers are ordinary words.
-const PHONE_DIGITS: RangeInclusive<usize> = 7..=15;
-
-/// The longest country code.
-const COUNTRY_DIGITS_MAX: usize = 3;
-
-/// What can stand between the digits of a phone number, and how many of them in a row.
-const PHONE_SEPARATORS: &[u8] = b" -()";
-const PHONE_SEPARATORS_MAX: usize = 3;
+use super::phone::{Phone, can_be_in_phone};
+use super::{fold_letters, fold_value, lacks_spaces, next_value, splits_word};
+use crate::parsing::contact::Contact;
+use crate::parsing::text::is_invisible;
 
 /// What people type around a word, as in `Núñez, José` or `#1234`.
 const PUNCTUATION: [char; 11] = [',', ';', '.', ':', '!', '?', '¡', '¿', '(', ')', '#'];
@@ -46,14 +39,6 @@ enum Keyword {
     Phone(Phone),
 }
 
-#[derive(Clone)]
-struct Phone {
-    /// Without the zeros that are dialled before an area code or a country code.
-    digits: String,
-    /// Whether it was typed in groups. Otherwise it can as well be the number of an order.
-    is_grouped: bool,
-}
-
 impl Keywords {
     /// Reads a text that is not blank.
     pub fn new(text: &str) -> Self {
@@ -65,7 +50,9 @@ impl Keywords {
             if !is_quoted {
                 add_words(part, &mut keywords);
             } else if !part.trim().is_empty() {
-                keywords.push(Keyword::Text(part.trim().to_owned()));
+                let phrase = part.trim();
+                keywords
+                    .push(Phone::of_phrase(phrase).map_or_else(|| Keyword::Text(phrase.to_owned()), Keyword::Phone));
             }
         }
         // A text that is all punctuation is taken literally.
@@ -76,13 +63,55 @@ impl Keywords {
     }
 
     /// Whether the values of some JSON have all keywords. `folded` is overwritten.
-    pub fn are_in(&self, mut json: &str, folded: &mut String) -> bool {
+    pub fn are_in(&self, json: &str, folded: &mut String) -> bool {
         folded.clear();
-        while let Some(value) = next_value(&mut json) {
+        let mut rest = json;
+        while let Some(value) = next_value(&mut rest) {
             fold_value(value, fold, folded);
             folded.push(END_OF_VALUE);
         }
+        if self.can_span_names()
+            && let Some(contact) = Contact::of(json.as_bytes())
+        {
+            add_whole_names(&contact, folded);
+        }
+        self.are_in_folded(folded)
+    }
+
+    /// The same for the fields of its contact.
+    pub fn are_in_contact(&self, json: &str, folded: &mut String) -> bool {
+        let Some(contact) = Contact::of(json.as_bytes()) else { return false };
+        folded.clear();
+        for value in contact.values() {
+            fold_value(value, fold, folded);
+            folded.push(END_OF_VALUE);
+        }
+        if self.can_span_names() {
+            add_whole_names(&contact, folded);
+        }
+        self.are_in_folded(folded)
+    }
+
+    fn are_in_folded(&self, folded: &str) -> bool {
         !self.0.is_empty() && self.0.iter().all(|keyword| keyword.is_in(folded))
+    }
+
+    /// Whether one keyword can be a first and a last name. Other searches save the time to look for the contact.
+    fn can_span_names(&self) -> bool {
+        let has_several_words = |text: &str| text.contains(|letter| letter == ' ' || lacks_spaces(letter));
+        self.0.iter().any(|keyword| matches!(keyword, Keyword::Text(text) if has_several_words(text)))
+    }
+}
+
+fn add_whole_names(contact: &Contact<'_>, folded: &mut String) {
+    let first = contact.field("firstName");
+    let last = contact.field("lastName");
+    for name in [format!("{first} {last}"), format!("{last} {first}"), contact.field("name")] {
+        let words: Vec<&str> = name.split_whitespace().collect();
+        for space in [" ", ""] {
+            fold(&words.join(space), folded);
+            folded.push(END_OF_VALUE);
+        }
     }
 }
 
@@ -91,21 +120,17 @@ fn add_words(text: &str, keywords: &mut Vec<Keyword>) {
     for run in typed.chunk_by(|one, next| continues_phone(one, next)) {
         let words = run.iter().map(|word| word.trim_matches(PUNCTUATION));
         let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-        match Phone::of(&words) {
+        match Phone::of(&words.join(" ")) {
             Some(phone) => keywords.push(Keyword::Phone(phone)),
             None => keywords.extend(words.into_iter().map(|word| Keyword::Text(word.to_owned()))),
         }
     }
 }
 
-/// A comma ends a number, and a plus sign begins another one.
+/// A comma or a full stop ends a number, and a plus sign begins another one.
 fn continues_phone(word: &str, next: &str) -> bool {
-    can_be_in_phone(word) && can_be_in_phone(next.trim_end_matches(PUNCTUATION)) && !next.contains('+')
-}
-
-fn can_be_in_phone(word: &str) -> bool {
-    let word = word.trim_start_matches(['(', '+']);
-    word.bytes().all(|byte| byte.is_ascii_digit() || PHONE_SEPARATORS.contains(&byte))
+    let is_open = can_be_in_phone(word) && !word.ends_with('.');
+    is_open && can_be_in_phone(next.trim_end_matches(PUNCTUATION)) && !next.contains('+')
 }
 
 impl Keyword {
@@ -120,54 +145,6 @@ impl Keyword {
 
 fn has_whole_words(folded: &str, words: &str) -> bool {
     folded.match_indices(words).any(|(at, _)| !splits_word(folded, at) && !splits_word(folded, at + words.len()))
-}
-
-fn splits_word(text: &str, at: usize) -> bool {
-    text[..at].ends_with(is_part_of_word) && text[at..].starts_with(is_part_of_word)
-}
-
-impl Phone {
-    fn of(words: &[&str]) -> Option<Self> {
-        if !words.iter().all(|word| can_be_in_phone(word)) {
-            return None;
-        }
-        let typed = words.join(" ");
-        let all_digits: String = typed.chars().filter(char::is_ascii_digit).collect();
-        let digits = all_digits.strip_prefix("00").or(all_digits.strip_prefix('0')).unwrap_or(&all_digits);
-        if !PHONE_DIGITS.contains(&digits.len()) {
-            return None;
-        }
-        let is_grouped = typed.bytes().any(|byte| PHONE_SEPARATORS.contains(&byte));
-        Some(Self { digits: digits.to_owned(), is_grouped })
-    }
-
-    fn is_in(&self, folded: &str) -> bool {
-        let Some(first) = self.digits.chars().next() else { return false };
-        folded.match_indices(first).any(|(at, _)| {
-            self.end(folded.as_bytes(), at).is_some_and(|end| !splits_word(folded, end)) && self.can_begin(folded, at)
-        })
-    }
-
-    /// Where the digits end, if the text has them from this place on.
-    fn end(&self, text: &[u8], mut at: usize) -> Option<usize> {
-        for digit in self.digits.as_bytes() {
-            let rest = text[at..].iter().take(PHONE_SEPARATORS_MAX);
-            at += rest.take_while(|byte| PHONE_SEPARATORS.contains(byte)).count();
-            if text.get(at) != Some(digit) {
-                return None;
-            }
-            at += 1;
-        }
-        Some(at)
-    }
-
-    /// Whether the number in the text has nothing before this place, or only zeros or a country code.
-    fn can_begin(&self, text: &str, at: usize) -> bool {
-        let start = at - text[..at].bytes().rev().take(COUNTRY_DIGITS_MAX).take_while(u8::is_ascii_digit).count();
-        let has_only_zeros = text[start..at].bytes().all(|digit| digit == b'0');
-        let can_be_country = self.is_grouped || text[..start].ends_with('+');
-        !splits_word(text, start) && (has_only_zeros || can_be_country)
-    }
 }
 
 /// Appends a text in lower case, without accents, and with the punctuation that every keyboard has.
@@ -189,6 +166,10 @@ fn fold_letter(letter: char, folded: &mut String) {
         // Latin, Greek and Cyrillic. In other scripts, a mark is a vowel or makes another letter.
         '\u{c0}'..='\u{52f}' | '\u{1e00}'..='\u{1fff}' => decompose_canonical(letter, |part| fold_part(part, folded)),
         _ if letter.is_whitespace() => folded.push(' '),
+        // A number that is copied from an address book has marks of direction around it.
+        _ if is_invisible(letter) => {}
+        // The wide letters, digits and signs of East Asian keyboards.
+        '\u{ff01}'..='\u{ff5e}' => decompose_compatible(letter, |part| fold_part(part, folded)),
         '\u{2010}'..='\u{2013}' => folded.push('-'),
         '‘' | '’' => folded.push('\''),
         '“' | '”' | '«' | '»' => folded.push('"'),
@@ -214,12 +195,47 @@ fn fold_part(part: char, folded: &mut String) {
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::SearchTerm;
+    use super::super::{Place, SearchTerm};
 
     const JOSE: &str = r#"{"firstName": "José", "lastName": "Núñez", "phone": "+34600110001", "order": 1234}"#;
 
     fn finds(typed: &str, json: &str) -> bool {
-        SearchTerm::keywords(typed).unwrap().is_in(json.as_bytes())
+        finds_at(Place::Anywhere, typed, json)
+    }
+
+    fn finds_at(place: Place, typed: &str, json: &str) -> bool {
+        SearchTerm::keywords(typed, place).unwrap().is_in(json.as_bytes())
+    }
+
+    #[test]
+    fn the_contact_is_told_from_the_other_people_in_an_event() {
+        let event = r#"{"text": "\ud83d Eva", "sum": 1e999, "contact": {"id": 7, "firstName": "Ana", "lastName": "Lim",
+            "phone": "+34600110001", "assignee": {"firstName": "Bo", "lastName": "Tan"}}}"#;
+        for (typed, is_contact) in
+            [("lim ana", true), ("7", true), ("600 11 00 01", true), ("Ana Tan", false), ("Bo", false), ("Eva", false)]
+        {
+            let found = [Place::Anywhere, Place::Contact, Place::Elsewhere].map(|place| finds_at(place, typed, event));
+            assert_eq!(found, [true, is_contact, !is_contact], "{typed}");
+        }
+        assert!(!finds_at(Place::Elsewhere, "Cruz", event) && finds_at(Place::Elsewhere, "José", JOSE));
+    }
+
+    #[test]
+    fn the_whole_name_of_the_contact_is_one_value() {
+        for (typed, contact, is_found) in [
+            ("\"Ana Tan\"", r#"{"firstName": "Ana", "id": 1, "lastName": "Tan"}"#, true),
+            ("\"Tan Ana\"", r#"{"firstName": "Ana ", "lastName": "Tan"}"#, true),
+            ("\"Ana Tan\"", r#"{"firstName": "Ana", "assignee": {"lastName": "Tan"}}"#, false),
+            ("王小明", r#"{"firstName": "小明", "lastName": "王"}"#, true),
+            ("王小明", r#"{"firstName": "王", "lastName": "小明"}"#, true),
+            ("王小明", r#"{"firstName": "王 小明", "lastName": null}"#, true),
+            ("山田太郎", r#"{"name": "山田　太郎"}"#, true),
+            ("王小明", r#"{"firstName": "小明", "lastName": "李", "city": "王"}"#, false),
+        ] {
+            let event = format!(r#"{{"contact": {contact}}}"#);
+            let found = [Place::Anywhere, Place::Contact].map(|place| finds_at(place, typed, &event));
+            assert_eq!(found, [is_found; 2], "{typed} in {contact}");
+        }
     }
 
     #[test]
@@ -266,6 +282,19 @@ mod tests {
             ("4155550123", r#"["+1 (415) 555-0123"]"#),
             ("020 7946 0958", r#"["+442079460958"]"#),
             ("020 7946 0958", r#"["02079460958"]"#),
+            ("600.11.00.01", JOSE),
+            ("\"600 11 00 01\"", JOSE),
+            ("\u{202a}+34 600 11 00 01\u{202c}", JOSE),
+            ("＋３４６００１１０００１", JOSE),
+            ("+34600110001", r#"["600.11.00.01"]"#),
+            ("030/1234567", r#"["+49301234567"]"#),
+            ("+44 (0)7911 123456", r#"["+447911123456"]"#),
+            ("+44 (0)7911 123456", r#"["07911 123456"]"#),
+            ("+447911123456", r#"["+44 (0)7911 123456"]"#),
+            ("+39 06 6982 1234", r#"["+390669821234"]"#),
+            ("+52 55 1234 5678", r#"["5215512345678"]"#),
+            ("+54 9 11 1234-5678", r#"["+541112345678"]"#),
+            ("+351912345678", "[912345678]"),
             ("1234, 5678", "[5678, 1234]"),
             ("0000012345678", r#"["0000012345678"]"#),
         ] {
@@ -281,6 +310,10 @@ mod tests {
             ("+34 600 11 00 01", r#"["+346001100012"]"#),
             ("600 11 00 01", r#"["1234600110001", "a600110001"]"#),
             ("10000000", "[510000000]"),
+            ("+33 600 11 00 01", r#"["+34600110001", "+34 600 11 00 01", "+34 (0)600110001", "+600110001"]"#),
+            ("12345.67", "[1234567]"),
+            ("\"10.0.0.123\"", r#"["110.0.0.123"]"#),
+            ("1234567", "[12345.67]"),
         ] {
             assert!(!finds(typed, json), "{typed} in {json}");
         }
