@@ -24,7 +24,7 @@ use crate::history::{attempts, dropped, event_log, events, replays, sequence, st
 use crate::incidents::{hosts, pause, recalls, recovery};
 use crate::intake::{event_types, publish, rejected};
 use crate::setup::{sample, verify};
-use crate::workspace::{audit_log, erasure, notice_addresses, notices, workspaces};
+use crate::workspace::{audit_log, contacts, erasure, notice_addresses, notices, workspaces};
 
 pub mod access;
 pub mod audit;
@@ -77,6 +77,8 @@ fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Service>> {
         .routes(routes!(notices::test))
         .routes(routes!(notice_addresses::list, notice_addresses::add))
         .routes(routes!(notice_addresses::delete))
+        .routes(routes!(contacts::get))
+        .routes(routes!(contacts::of_event))
         .routes(routes!(erasure::erase_contact))
         .routes(routes!(sessions::create))
         .routes(routes!(sessions::revoke_all))

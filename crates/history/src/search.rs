@@ -41,6 +41,11 @@ impl Reader<'_> {
         self.ask(&Search { event: event.as_ref(), contact, batch: BatchId::parse(id), query, has_found }).await
     }
 
+    /// Returns the latest events of a contact.
+    pub async fn find_contact(&self, contact: ContactHash, query: &EventQuery) -> store::Result<Events> {
+        self.ask(&Search { event: None, contact: Some(contact), batch: None, query, has_found: false }).await
+    }
+
     /// Returns the latest event with an id as the only row, if anything is recorded about it.
     pub async fn find_event(&self, id: &EventId) -> Result<Events, Error> {
         let query = &EventQuery::default();

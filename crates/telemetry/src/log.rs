@@ -227,8 +227,8 @@ impl Sink for LogSink {
                 let event_id = event_id.map(|id| id.as_str());
                 info!(%workspace, %endpoint, event_id, count, "events resent");
             }
-            TelemetryEvent::ContactErased { workspace, events, attempts, is_complete } => {
-                info!(%workspace, events, attempts, is_complete, "data of a contact erased");
+            TelemetryEvent::ContactErased { workspace, events, archived_events, attempts, is_complete } => {
+                info!(%workspace, events, archived_events, attempts, is_complete, "erasure of a contact");
             }
             TelemetryEvent::LeaseLost { lane, event_id, traceparent } => warn!(
                 workspace = %lane.workspace,

@@ -37,6 +37,7 @@ replace! {
     event_list.contact { en: "Subject", es: "Sujeto" }
     workspace_events.field { en: "ID, or text in the body", es: "ID o texto del cuerpo" }
     workspace_events.field_for_ids { en: "Event ID or subject ID", es: "ID de evento o de sujeto" }
+    workspace_events.of_contacts { en: "Events of matching subjects", es: "Eventos de los sujetos que coinciden" }
     workspace_events.unwanted_kept {
         en: "It also has those that no webhook wanted, from the day on which we began to keep them.",
         es: "También contiene los que ningún webhook pedía, desde que empezamos a conservarlos.",
@@ -101,6 +102,11 @@ replace! {
     erasure.question {
         en: |subject| format!("Erase the data about {subject}?"),
         es: |subject| format!("¿Eliminar los datos de {subject}?"),
+    }
+    erasure.of_event { en: "Erase the data about this subject", es: "Eliminar los datos de este sujeto" }
+    erasure.question_by_event {
+        en: |event| format!("Erase the data about the subject of event {event}?"),
+        es: |event| format!("¿Eliminar los datos del sujeto del evento {event}?"),
     }
     erasure.effect {
         en: "We erase the subject's events and what identifies the subject in the log. Queued events are not sent any \

@@ -218,6 +218,7 @@ fn required_scopes(method: &str, path: &str) -> Option<Vec<&'static str>> {
     }
     Some(match method {
         _ if path == "/v1/event-types" => vec![],
+        "GET" if path.ends_with("contact") => vec!["endpoints:write", "payloads:read"],
         "GET" if path.starts_with("/v1/workspaces/acme/events") => vec!["endpoints:read"],
         _ if path == "/v1/workspaces/acme/events" => vec!["events:publish"],
         _ if path.ends_with("/match") || path.ends_with("/verify") => vec!["endpoints:write", "payloads:read"],

@@ -40,7 +40,7 @@ async fn erasing_the_data_of_a_contact_returns_a_receipt(kind: StoreKind) {
     let now = "2026-01-01T00:00:00.000Z";
     let expected = json!({
         "started_at": now, "ended_at": now, "waiting_events": 1, "payloads": 1, "dropped_events": 1, "attempts": 2,
-        "next_cursor": null,
+        "matched": true, "next_cursor": null,
     });
     assert_eq!((receipt.status, receipt.body), (200, expected));
     assert_eq!(service.get(&format!("{endpoint}/replay")).await.body["state"], "done", "nothing is left to resend");
@@ -93,6 +93,8 @@ async fn an_erasure_continues_at_its_cursor(kind: StoreKind) {
         (200, &json!(1), &Value::Null)
     );
     assert_eq!(service.delete(PATH).await.body["waiting_events"], 0);
+    let matched = service.delete(&format!("{PATH}?cursor={cursor}")).await.body["matched"].take();
+    assert_eq!(matched, true, "the cursor knows what the first request has found");
     for (query, field) in [("cursor=x", "cursor"), ("limit=1", "limit")] {
         let problem = service.delete(&format!("{PATH}?{query}")).await.problem();
         assert!(problem.starts_with(&format!("422 invalid_query {field}: ")), "{problem}");

@@ -104,6 +104,7 @@ async fn read_only_tokens_cannot_change_anything(kind: StoreKind) {
             || path.starts_with("/v1/staff-tokens");
         let expected = match &*method {
             "GET" if path.ends_with("/replay") => 404,
+            "GET" if path.ends_with("contact") => 403,
             "GET" if path.starts_with("/v1/workspaces/acme/events") => 409,
             "GET" if !is_for_admins => 200,
             _ => 403,

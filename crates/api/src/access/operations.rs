@@ -42,6 +42,8 @@ const WRITE: Access = Access::With(Scopes::ENDPOINTS_WRITE);
 const PAYLOAD: Access = Access::With(Scopes::PAYLOADS_READ);
 /// Whether a payload fulfils a condition or fits a signature says something about the payload.
 const MATCH: Access = Access::With(Scopes::ENDPOINTS_WRITE.and(Scopes::PAYLOADS_READ));
+/// Who a contact is comes from payloads, and is asked before an erasure. The service records the read if it names somebody.
+const IDENTIFY: Access = Access::With(Scopes::ENDPOINTS_WRITE.and(Scopes::PAYLOADS_READ));
 /// Whoever chooses where events go can read them. A change of a URL is checked with the endpoint.
 const CREATE: Access = Access::With(Scopes::MANAGE);
 pub(crate) const PUBLISH: Access = Access::With(Scopes::EVENTS_PUBLISH);
@@ -85,6 +87,8 @@ pub const OPERATIONS: &[Operation] = &[
     of("GET", "/v1/workspaces/{workspace}/notices/addresses", READ, None),
     of("POST", "/v1/workspaces/{workspace}/notices/addresses", WRITE, Some(WorkspaceChanged)),
     of("DELETE", "/v1/workspaces/{workspace}/notices/addresses/{id}", WRITE, Some(WorkspaceChanged)),
+    of("GET", "/v1/workspaces/{workspace}/contacts/{contact}", IDENTIFY, None),
+    of("GET", "/v1/workspaces/{workspace}/events/{event}/contact", IDENTIFY, None),
     of("DELETE", "/v1/workspaces/{workspace}/contacts/{contact}/data", WRITE, Some(ContactErased)),
     of("POST", "/v1/workspaces/{workspace}/tokens", Access::Admin, Some(TokenCreated)),
     of("POST", "/v1/workspaces/{workspace}/tokens/revoke-all", Access::Admin, Some(TokensRevoked)),

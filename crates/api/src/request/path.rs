@@ -65,7 +65,7 @@ pub struct ContactPath {
     /// The id of the workspace.
     #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
     pub workspace: WorkspaceId,
-    /// The id of the contact on the platform. Behind a proxy, write an id with a slash as `~base64~` and its base64url.
+    /// The id of the contact on the platform, or its `reference`. Behind a proxy, write an id with a slash as `~base64~` and its base64url.
     pub contact: String,
 }
 

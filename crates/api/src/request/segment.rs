@@ -12,7 +12,7 @@ const PREFIX: &str = "~base64~";
 
 /// The segment for an id. `None` if percent-encoding is enough.
 pub fn protect(id: &str) -> Option<String> {
-    let is_needed = id.contains(['/', '\\']) || id.starts_with(PREFIX);
+    let is_needed = id.contains(['/', '\\']) || id.starts_with(PREFIX) || [".", ".."].contains(&id);
     is_needed.then(|| format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(id)))
 }
 

@@ -40,6 +40,8 @@ pub struct AuditView {
     #[schema(value_type = Option<String>)]
     event: Option<EventId>,
     /// The names of the fields that were changed. `move_credentials` says that credentials went to a URL with another origin.
+    /// An erasure has `nothing_matched` if it has found no data, and `not_counted` if it has found none but could not read all
+    /// of the archive.
     fields: Vec<String>,
     /// The name of the token that was created.
     token: Option<String>,

@@ -6,7 +6,12 @@
 //! The JSON numbers `42`, `42.0` and `4.2e1` all mean the contact `42`, and so does the text `"42"`. The text `"42.0"`
 //! is another contact. A URL does not distinguish a number from a text, so `42.0` in the path erases both.
 //!
-//! The receipt does not count archived data, and a repeated request counts nothing twice.
+//! A repeated request counts nothing twice.
+//!
+//! An erasure that finds nothing still applies to rejected messages, and to parts of the archive that cannot be read. Its
+//! audit entry therefore has the same action, and a field that says what was found.
+
+mod count;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,13 +29,14 @@ use recadero_core::store::Store;
 use recadero_core::store::archive::ERASURE_DEADLINE;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition};
 use recadero_core::store::erasure_times::ErasureTimes;
-use recadero_core::store::event_log::EventQuery;
 use recadero_core::store::journal::{Erased, Marked};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayState};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use self::count::ArchiveCount;
+use super::contacts::hashes_of;
 use crate::request::page::Params;
 use crate::request::path::ContactPath;
 use crate::serve::admit::{begin_scan, scan_time_left};
@@ -47,10 +53,8 @@ const UPDATE_ATTEMPTS_MAX: usize = 8;
 pub(crate) const RECORDED_CONTACTS: Rate = Rate { per_second: 1, burst: 10_000 * RECORDED_CONTACT_UNITS };
 const RECORDED_CONTACT_UNITS: u32 = 60;
 
-/// How long an erasure waits to learn whether the archive has the contact.
-const LOOKUP_TIME_MAX: Duration = Duration::from_secs(3);
-
-const WHY_NOTHING_MATCHED: &str = "The data may have expired or been erased before. An event that was published with a \
+const WHY_NOTHING_MATCHED: &str = "A name or a phone number is not an id. The data may also have expired or been erased \
+    before. An event that was published with a \
     `contact_id` belongs to that contact, and not to the `contact.id` of its body";
 
 const WHY_HISTORY_IS_AT_RISK: &str = "too many erasures wait for the archive, which is off. Unless the operator turns it on, \
@@ -58,6 +62,12 @@ const WHY_HISTORY_IS_AT_RISK: &str = "too many erasures wait for the archive, wh
 
 /// The field by which an audit entry says that this has happened.
 const ARCHIVE_ERASED: &str = "archive_erased";
+
+/// The field by which it says that there was no data of the contact.
+pub const NOTHING_MATCHED: &str = "nothing_matched";
+
+/// The field by which it says that none was found, and that the archive may have had some.
+pub const NOT_COUNTED: &str = "not_counted";
 
 /// What was erased.
 #[derive(Serialize, ToSchema)]
@@ -68,7 +78,10 @@ pub struct ErasureReceipt {
     /// When it ended.
     #[schema(format = DateTime)]
     ended_at: String,
-    /// The number of events that were waiting. They are skipped with the reason `erased`.
+    /// Whether this request or one that it continues has found data of the contact. Null if it has found none, and the
+    /// archive may have had some.
+    pub matched: Option<bool>,
+    /// The number of events that were waiting, also in the archive, once for each endpoint. They are not sent.
     pub waiting_events: u64,
     /// The number of payloads of delivered and skipped events.
     pub payloads: u64,
@@ -76,8 +89,16 @@ pub struct ErasureReceipt {
     pub dropped_events: u64,
     /// The number of rows of attempts logs.
     pub attempts: u64,
-    /// When the archive's files will no longer have the data. It is hidden already, and not counted above. Absent without
-    /// an archive.
+    /// The number of events in the archive. It has most of those that the other numbers count too. Absent without an archive,
+    /// and in a request with a `cursor`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub archived_events: Option<u64>,
+    /// Present and true if the archive may have had more events, because it has a gap or could not be read within 3 seconds.
+    /// They are erased too.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub archive_uncounted: bool,
+    /// When the archive's files will no longer have the data. It is hidden already. Absent without an archive.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     archive_deadline: Option<String>,
@@ -99,6 +120,8 @@ pub struct Cursor {
     /// Which of the contacts that the id can mean.
     spelling: usize,
     position: ErasurePosition,
+    /// What the earlier requests have found.
+    matched: Option<bool>,
 }
 
 impl Cursor {
@@ -107,19 +130,21 @@ impl Cursor {
         let mut fields = text.split(' ');
         let endpoint = EndpointId::trusted(fields.next()?);
         let position = ErasurePosition { part: fields.next()?.parse().ok()?, after: fields.next()?.parse().ok()? };
-        Some(Self { endpoint, spelling: fields.next().map_or(Ok(0), str::parse).ok()?, position })
+        let spelling = fields.next().map_or(Ok(0), str::parse).ok()?;
+        Some(Self { endpoint, spelling, position, matched: fields.next().and_then(|text| text.parse().ok()) })
     }
 
     fn encode(&self) -> String {
         let ErasurePosition { part, after } = self.position;
-        URL_SAFE_NO_PAD.encode(format!("{} {part} {after} {}", self.endpoint, self.spelling))
+        let matched = self.matched.map(|matched| matched.to_string()).unwrap_or_default();
+        URL_SAFE_NO_PAD.encode(format!("{} {part} {after} {} {matched}", self.endpoint, self.spelling))
     }
 }
 
 /// Erase the data of a contact
 ///
 /// Erases what the workspace's endpoints store about a contact: waiting events, payloads, dropped events, and what
-/// identifies the contact in the attempts log. If there is too much for one request, the response has the status 202
+/// identifies the contact in the attempts log. It also erases the contact's events in the archive. If there is too much for one request, the response has the status 202
 /// and a `next_cursor`. The request can be repeated.
 #[utoipa::path(
     delete,
@@ -146,13 +171,22 @@ pub async fn erase_contact(
     Ok((status, Json(receipt)))
 }
 
+fn note(matched: Option<bool>) -> Option<String> {
+    let place = match matched {
+        Some(true) => return None,
+        Some(false) => "",
+        None => " outside the archive, whose data is erased uncounted",
+    };
+    Some(format!("Nothing matched{place}. {WHY_NOTHING_MATCHED}"))
+}
+
 /// The name of an endpoint in [`Erased::Attempts`].
 fn listed_as(Endpoint { id, config, .. }: &Endpoint) -> EndpointId {
     if config.has_restored_id { EndpointId::trusted(format!("{id}@{}", config.created_ms)) } else { id.clone() }
 }
 
 impl Service {
-    /// Erases the data of a contact in the endpoints of a workspace, in at most `steps_max` steps of the store.
+    /// Erases the data of the contact with an id or a reference, in at most `steps_max` steps of the store.
     pub async fn erase_contact(
         &self,
         workspace: &WorkspaceId,
@@ -161,10 +195,15 @@ impl Service {
         steps_max: usize,
     ) -> Result<ErasureReceipt, Problem> {
         let started_ms = self.now_ms();
-        let contacts = ContactHash::of_typed(contact);
+        let contacts = hashes_of(contact);
         let mut endpoints = self.store.endpoints(workspace).await?;
         endpoints.sort_by(|one, other| one.id.cmp(&other.id));
         let mut marks = Vec::new();
+        let mut archived = ArchiveCount::default();
+        let counts_archive = from.is_none() && self.has_archive();
+        if counts_archive {
+            archived = self.count_archived(workspace, &contacts, &endpoints).await;
+        }
         if from.is_none() {
             // From here on, no replay brings back what the steps erase.
             marks.extend(self.erase_archived_events(workspace, &contacts).await?);
@@ -173,7 +212,9 @@ impl Service {
         let parts =
             (0..endpoints.len() * contacts.len()).map(|at| (&endpoints[at / contacts.len()], at % contacts.len()));
         let start = from.as_ref().map(|from| (&from.endpoint, from.spelling));
-        let (mut erased, mut steps, mut next_cursor) = (ErasedData::default(), 0, None);
+        let mut erased = ErasedData { waiting_events: archived.spilled, ..ErasedData::default() };
+        let mut steps = 0;
+        let mut stopped_at = None;
         'endpoints: for (endpoint, spelling) in parts {
             let (contact, part) = (contacts[spelling], Some((&endpoint.id, spelling)));
             if part < start {
@@ -184,7 +225,7 @@ impl Service {
             while let Some(position) = next {
                 let time_left = if position == ErasurePosition::default() { scan_time_left() } else { begin_scan() };
                 if steps == steps_max || steps > 0 && time_left.is_zero() {
-                    next_cursor = Some(Cursor { endpoint: endpoint.id.clone(), spelling, position }.encode());
+                    stopped_at = Some((endpoint.id.clone(), spelling, position));
                     break 'endpoints;
                 }
                 let key = endpoint.config.contact_key;
@@ -193,7 +234,8 @@ impl Service {
             }
             self.forget_replayed_contact(workspace, &endpoint.id, contact).await?;
         }
-        if from.is_none() || next_cursor.is_none() {
+        let is_complete = stopped_at.is_none();
+        if from.is_none() || is_complete {
             // This includes what was recorded during the steps.
             marks.extend(self.erase_archived_events(workspace, &contacts).await?);
             for contact in &contacts {
@@ -202,47 +244,46 @@ impl Service {
             }
         }
         let events = erased.waiting_events + erased.payloads + erased.dropped_events;
-        let (attempts, is_complete) = (erased.attempts, next_cursor.is_none());
-        self.telemetry.emit(&TelemetryEvent::ContactErased { workspace, events, attempts, is_complete });
-        let has_counted_nothing = from.is_none() && is_complete && events + attempts == 0;
-        let place = if marks.iter().any(|mark| *mark != Marked::Unneeded) {
-            " outside the archive, whose data is erased uncounted"
-        } else {
-            ""
+        let attempts = erased.attempts;
+        let archived_events = archived.events;
+        self.telemetry.emit(&TelemetryEvent::ContactErased {
+            workspace,
+            events,
+            archived_events,
+            attempts,
+            is_complete,
+        });
+
+        // An archive that is off, or that this process cannot read, is erased too.
+        let has_unread_archive = !self.has_archive() && marks.iter().any(|mark| *mark != Marked::Unneeded);
+        let archive_uncounted = archived.is_partial || has_unread_archive;
+        let archive_erased = marks.contains(&Marked::Widened);
+        let matched = match &from {
+            _ if events + attempts + archived_events > 0 => Some(true),
+            Some(from) => from.matched,
+            None if archive_uncounted => None,
+            None => Some(false),
         };
+        if matched != Some(true) && !archive_erased {
+            let field = if matched.is_some() { NOTHING_MATCHED } else { NOT_COUNTED };
+            audit::describe(|details| details.fields.push(field));
+        }
         Ok(ErasureReceipt {
-            note: has_counted_nothing.then(|| format!("Nothing matched{place}. {WHY_NOTHING_MATCHED}")),
+            note: if is_complete { note(matched) } else { None },
             started_at: rfc3339(started_ms),
             ended_at: rfc3339(self.now_ms()),
+            matched,
             waiting_events: erased.waiting_events,
             payloads: erased.payloads,
             dropped_events: erased.dropped_events,
-            attempts: erased.attempts,
+            attempts,
+            archived_events: counts_archive.then_some(archived_events),
+            archive_uncounted,
             archive_deadline: self.archive_deadline_ms().map(rfc3339),
-            archive_erased: marks.contains(&Marked::Widened),
-            next_cursor,
+            archive_erased,
+            next_cursor: stopped_at
+                .map(|(endpoint, spelling, position)| Cursor { endpoint, spelling, position, matched }.encode()),
         })
-    }
-
-    /// Whether a contact has events that the receipt of its erasure would not count. `None` if that is not known.
-    ///
-    /// The API does not ask this, so that thousands of erasures neither read the storage nor wait for it.
-    pub async fn has_uncounted_events(&self, workspace: &WorkspaceId, contact: &str) -> Option<bool> {
-        if self.store.journal().is_none() {
-            return Some(false);
-        }
-        for contact in ContactHash::of_typed(contact) {
-            let query = EventQuery { contact: Some(contact), limit: 1, ..EventQuery::default() };
-            let page =
-                tokio::time::timeout(LOOKUP_TIME_MAX, self.workspace_events(workspace, &query)).await.ok()?.ok()?;
-            if !page.rows.is_empty() {
-                return Some(true);
-            }
-            if page.has_more() || page.missing.is_incomplete() {
-                return None;
-            }
-        }
-        Some(false)
     }
 
     /// When the archive's files will no longer have what is erased now. `None` without an archive.

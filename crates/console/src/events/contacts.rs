@@ -8,22 +8,17 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, future, stream};
 use recadero_api::request::path::EndpointPath;
+use recadero_api::workspace::contacts::Person;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{ContactHash, EventId, WorkspaceId};
-use recadero_core::parsing::text::one_line;
 use recadero_core::store::event_log::{self, EventQuery};
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Endpoint;
-use serde::Deserialize;
-use serde_json::Value;
 use tokio::time::timeout;
 
 use super::event_log::LoggedEvent;
 use crate::layout::page::Page;
-
-/// The longest name, in characters.
-const NAME_CHARS_MAX: usize = 60;
 
 /// How many payloads of the latest deliveries are read for each row of the log. Lanes deliver in another order than the one in
 /// which payloads are listed.
@@ -49,24 +44,7 @@ pub enum Sources {
 /// The name of an event's contact, or else what identifies it. `None` if the event was published for another contact
 /// than the one in its body.
 pub fn name(event: &QueuedEvent) -> Option<String> {
-    #[derive(Deserialize)]
-    struct Body {
-        contact: Value,
-    }
-    let Body { contact } = serde_json::from_slice(&event.body).ok()?;
-    let field = |name| match &contact[name] {
-        Value::String(text) => text.clone(),
-        Value::Number(number) => number.to_string(),
-        _ => String::new(),
-    };
-    if let Some(own) = event.contact
-        && !["id", "email", "phone"].into_iter().any(|name| ContactHash::of_typed(&field(name)).contains(&own))
-    {
-        return None;
-    }
-    let full_name = format!("{} {}", field("firstName"), field("lastName"));
-    let candidates = [full_name].into_iter().chain(["name", "email", "phone", "id"].map(field));
-    candidates.map(|text| one_line(&text, NAME_CHARS_MAX)).find(|text| !text.is_empty())
+    Person::of(event)?.label().map(str::to_owned)
 }
 
 /// The names of the contacts of events that wait or were dropped, given with their numbers.

@@ -16,7 +16,7 @@ use recadero_api::{Code, Problem, ProblemReason, Service, audit};
 use recadero_core::ids::EventId;
 use recadero_core::store::history::EventState;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::Attempt;
+use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::webhook::batch::body_of_one;
 use recadero_history::{Answer, EventRecord};
 
@@ -38,6 +38,7 @@ use crate::webhooks::questions::{endpoint_path, overview_path};
 use crate::widgets::event_names;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::webhook_name::WebhookName;
+use crate::workspace::erasure;
 
 pub mod batch;
 mod elsewhere;
@@ -61,6 +62,8 @@ struct EventPage {
     name: String,
     event_id: EventId,
     contact: Option<String>,
+    /// The question whether to erase the contact's data.
+    erase_path: Option<String>,
     /// When it entered the queue, with the name of that time.
     received: Option<(Text, Timestamp)>,
     is_test: bool,
@@ -123,6 +126,7 @@ async fn event(
     let record = rows.pop().ok_or_else(|| not_found(&service))?;
     let wait = Wait::of(&endpoint, record.located.as_ref(), record.attempts.first());
     let badge = detailed_badge(texts, &record, wait);
+    let can_resend = can_resend(&page, &endpoint, &record, wait);
     let EventRecord { event_type, state, located, mut attempts } = record;
     if located.is_none() {
         audit::describe_void();
@@ -179,6 +183,7 @@ async fn event(
         endpoint_path: parent_path.clone(),
         name,
         contact: readable.and_then(contacts::name),
+        erase_path: readable.and_then(|event| erasure::link(&page, &at.workspace, event)),
         received,
         is_test,
         state: badge,
@@ -186,11 +191,7 @@ async fn event(
         copy_state: if state == Some(EventState::Delivered) { wait.map(|wait| wait.badge(texts)) } else { None },
         is_incomplete: missing.is_interrupted(),
         gaps: missing.gaps().iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect(),
-        // An event that is in the queue is sent anyway, and one that was skipped would be skipped again.
-        can_resend: may_resend(&page, &endpoint)
-            && stored.is_some()
-            && wait.is_none()
-            && !matches!(state, Some(EventState::Waiting | EventState::Skipped(_))),
+        can_resend,
         is_spilled: endpoint.spill.is_some(),
         can_enable: may_enable(&page, &endpoint) && stored.is_some() && matches!(state, Some(EventState::Dropped(_))),
         can_retry: may_act && (is_due_later || is_first && endpoint.is_in_pause(service.now_ms())),
@@ -211,6 +212,14 @@ async fn event(
         event_id: at.event,
         page,
     }))
+}
+
+/// An event that is in the queue is sent anyway, and one that was skipped would be skipped again.
+pub fn can_resend(page: &Page, endpoint: &Endpoint, record: &EventRecord, wait: Option<Wait>) -> bool {
+    may_resend(page, endpoint)
+        && record.located.is_some()
+        && wait.is_none()
+        && !matches!(record.state, Some(EventState::Waiting | EventState::Skipped(_)))
 }
 
 /// The error for an event of which there is no record.

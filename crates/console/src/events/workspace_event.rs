@@ -23,14 +23,15 @@ use super::attempt_summary::{AttemptSummary, path_segment};
 use super::contacts;
 use super::event::event_state::{Wait, badge, detailed_badge};
 use super::event::exchange::Body;
-use super::event::not_found;
 use super::event::place::QueuePlaceView;
+use super::event::{can_resend, not_found};
 use super::found::SearchNotes;
 use crate::layout::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names;
 use crate::widgets::timestamp::Timestamp;
 use crate::widgets::webhook_name::WebhookName;
+use crate::workspace::erasure;
 
 /// The number of webhooks in each of the two lists.
 const WEBHOOKS_MAX: usize = 100;
@@ -51,6 +52,8 @@ struct EventPage {
     name: String,
     event_id: EventId,
     contact: Option<String>,
+    /// The question whether to erase the contact's data.
+    erase_path: Option<String>,
     /// `None` if only the times of its attempts are left.
     received: Option<Timestamp>,
     recipients: Vec<Recipient>,
@@ -75,6 +78,9 @@ struct Recipient {
     place: Option<QueuePlaceView>,
     attempts: Vec<AttemptSummary>,
     has_more_attempts: bool,
+    can_resend: bool,
+    /// Whether a resend would be refused until the webhook has caught up.
+    is_spilled: bool,
     payload: Option<QueuedEvent>,
 }
 
@@ -149,6 +155,7 @@ async fn event(
         texts,
         name,
         contact: payload.as_ref().and_then(contacts::name),
+        erase_path: erasure::link(&page, &workspace, payload.as_ref().unwrap_or(&event)),
         received: has_first_time.then_some(Timestamp(event.at_ms)),
         event_id: event.id,
         recipients,
@@ -186,6 +193,8 @@ impl Recipient {
             place: None,
             attempts: Vec::new(),
             has_more_attempts: false,
+            can_resend: false,
+            is_spilled: endpoint.is_some_and(|endpoint| endpoint.spill.is_some()),
             payload: None,
         }
     }
@@ -204,6 +213,7 @@ impl Recipient {
         let texts = page.texts;
         let wait = Wait::of(endpoint, record.located.as_ref(), record.attempts.first());
         self.state = detailed_badge(texts, &record, wait.filter(|wait| *wait != Wait::Queued));
+        self.can_resend = can_resend(page, endpoint, &record, wait);
         let (located, mut attempts) = (record.located, record.attempts);
         if let Some(sent) = attempts.iter().find(|attempt| !attempt.row.outcome.is_skip()) {
             let url = url_of(sent, &endpoint.config).unwrap_or(texts.event.unknown_url);

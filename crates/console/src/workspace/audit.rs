@@ -13,6 +13,7 @@ use recadero_api::access::auth::Staff;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::workspace::audit_log::AuditFilter;
+use recadero_api::workspace::erasure::{NOT_COUNTED, NOTHING_MATCHED};
 use recadero_api::{Caller, Problem, Service};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::process::clock::rfc3339;
@@ -240,6 +241,15 @@ impl AuditLog {
 
     fn action(&self, action: AuditAction) -> Text {
         (self.texts.audit.action)(action)
+    }
+
+    /// What is said in place of the action and the fields, if an erasure has found nothing.
+    fn empty_erasure(&self, fields: &[String]) -> Option<Text> {
+        match fields.first()?.as_str() {
+            NOTHING_MATCHED => Some(self.texts.audit.nothing_matched),
+            NOT_COUNTED => Some(self.texts.audit.not_counted),
+            _ => None,
+        }
     }
 
     /// The fields that an entry has changed.

@@ -260,6 +260,8 @@ pub enum TelemetryEvent<'a> {
         workspace: &'a WorkspaceId,
         /// The number of waiting, delivered and dropped events.
         events: u64,
+        /// The number of events that were counted in the archive.
+        archived_events: u64,
         /// The number of rows of attempts logs.
         attempts: u64,
         is_complete: bool,

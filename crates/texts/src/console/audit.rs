@@ -61,6 +61,12 @@ texts! {
                 ActorKind::Recovery => { en: "Automatic recovery", es: "Recuperación automática" }
             }
         }
+        /// In place of the action of an erasure.
+        nothing_matched { en: "Erasure found no data", es: "Eliminación sin datos coincidentes" }
+        not_counted {
+            en: "Erasure found no data, but could not check all history",
+            es: "Eliminación sin datos coincidentes, con parte del historial sin comprobar",
+        }
         in_console { en: "In the console", es: "En la consola" }
         time { en: "Time", es: "Fecha y hora" }
         who { en: "Done by", es: "Autor" }

@@ -9,12 +9,48 @@ texts! {
             es: "Úsalo cuando un contacto te pida que elimines sus datos personales. Se aplica a todos los webhooks de \
                  este espacio de trabajo.",
         }
+        start_from_event {
+            en: "If you know only a name or a phone number, find an event of the person, and start from its page.",
+            es: "Si solo conoces un nombre o un teléfono, busca un evento de esa persona y empieza desde su página.",
+        }
+        find { en: "Search the events", es: "Buscar en los eventos" }
+        /// The link on the page of an event.
+        of_event { en: "Erase this contact's data", es: "Eliminar los datos de este contacto" }
+        event_gone {
+            en: "That event has expired or was erased, so we cannot tell whose it was.",
+            es: "Ese evento ha caducado o se ha eliminado, así que no podemos saber de quién era.",
+        }
         no_contact { en: "Enter the ID of the contact.", es: "Introduce el ID del contacto." }
         next { en: "Continue", es: "Continuar" }
         /// With the id of the contact.
         question(contact: &str) {
             en: format!("Erase the data of contact {contact}?"),
             es: format!("¿Eliminar los datos del contacto {contact}?"),
+        }
+        question_by_name(name: &str) {
+            en: format!("Erase the data of {name}?"),
+            es: format!("¿Eliminar los datos de {name}?"),
+        }
+        question_by_event(event: &str) {
+            en: format!("Erase the data of the contact of event {event}?"),
+            es: format!("¿Eliminar los datos del contacto del evento {event}?"),
+        }
+        phone { en: "Phone", es: "Teléfono" }
+        email { en: "E-mail", es: "Correo electrónico" }
+        no_events {
+            en: "No event has this ID. A name or a phone number does not work here.",
+            es: "Ningún evento tiene este ID. Aquí no sirve un nombre ni un teléfono.",
+        }
+        no_recent_events {
+            en: "We found no event with this ID, but could not check all. A name or a phone number does not work here.",
+            es: "No hemos encontrado ningún evento con este ID, aunque no hemos podido comprobarlos todos. Aquí no sirve \
+                 un nombre ni un teléfono.",
+        }
+        other_id {
+            en: "These events were published under another ID than that of the person in their body, such as that of an \
+                 order. We erase all events with that ID. Search for the person afterwards, to see whether any are left.",
+            es: "Estos eventos se publicaron con un ID que no es el de la persona que figura en su cuerpo, como el de un \
+                 pedido. Eliminaremos todos los eventos con ese ID. Después, busca a la persona para ver si queda alguno.",
         }
         effect {
             en: "We erase the contact's events and what identifies the contact in the log. Queued events are not sent \
@@ -39,17 +75,20 @@ texts! {
                  eliminación también se le aplica.",
         }
         why_no_match {
-            en: "Check the ID. The data may also have expired or been erased before. If the events were published under \
-                 another ID, such as that of an order, the ID in their body does not count. Search under Events to see \
-                 whether any are left. Only the system that published them knows their ID, so ask support for it.",
-            es: "Comprueba el ID. También es posible que los datos hayan caducado o ya se hayan eliminado. Si los eventos \
-                 se publicaron con otro ID, como el de un pedido, el ID de su cuerpo no cuenta. Busca en Eventos para \
-                 ver si queda alguno. Solo el sistema que los publicó conoce ese ID, así que pídelo al equipo de soporte.",
+            en: "Check the ID. The data may also have expired or been erased before, or the events were published under \
+                 another ID, such as that of an order. If you find an event of the person, start from its page.",
+            es: "Comprueba el ID. También es posible que los datos hayan caducado o ya se hayan eliminado, o que los eventos \
+                 se publicaran con otro ID, como el de un pedido. Si encuentras un evento de esa persona, empieza desde \
+                 su página.",
         }
         incomplete {
             en: "There is too much data for one step. This receipt covers only the part that was erased now.",
             es: "Hay demasiados datos para eliminarlos de una vez. Este comprobante solo incluye los que se han \
                  eliminado ahora.",
+        }
+        continued {
+            en: "These numbers do not include what the earlier steps have erased.",
+            es: "Estas cifras no incluyen lo que se eliminó en los pasos anteriores.",
         }
         archive_erased {
             en: "We also had to erase this workspace's older history, for all contacts: its storage is turned off, and too \
@@ -61,7 +100,14 @@ texts! {
         ended { en: "Erased at", es: "Fecha de eliminación" }
         waiting_events { en: "Queued events", es: "Eventos en cola" }
         payloads { en: "Delivered or skipped events", es: "Eventos entregados u omitidos" }
-        archive { en: "Older history", es: "Historial anterior" }
+        /// The same beside the history, which has the older ones too.
+        recent_payloads { en: "Recently delivered or skipped", es: "Entregados u omitidos recientemente" }
+        archived_events { en: "Events in the history", es: "Eventos del historial" }
+        at_least(events: u64) {
+            en: format!("At least {events}. We could not count all, but have erased all."),
+            es: format!("Al menos {events}. No hemos podido contarlos todos, pero se han eliminado todos."),
+        }
+        archive { en: "History", es: "Historial" }
         /// A time follows.
         archive_deadline {
             en: "Hidden now, and removed from storage by",
