@@ -69,6 +69,7 @@ enum Command {
     Tokens(tokens::Options),
     Endpoints(endpoints::Options),
     Events(events::Options),
+    Contacts(workspaces::contacts::Options),
     Deliveries(deliveries::Options),
     Recalls(recalls::Options),
     Hosts(hosts::Options),
@@ -88,7 +89,10 @@ enum Command {
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Try it out", &["dev", "publish", "listen"]),
     ("Run the service", &["serve", "doctor", "health", "topology", "migrate", "adopt"]),
-    ("Manage and measure it", &["workspaces", "tokens", "endpoints", "events", "rejected", "archive", "keys", "bench"]),
+    (
+        "Manage and measure it",
+        &["workspaces", "tokens", "endpoints", "events", "contacts", "rejected", "archive", "keys", "bench"],
+    ),
     ("Handle an incident", &["deliveries", "recalls", "hosts"]),
     ("Generate documents", &["openapi", "asyncapi", "scripts", "completions", "man"]),
 ];
@@ -137,6 +141,7 @@ pub fn main() -> ExitCode {
         Command::Tokens(options) => tokens::run(options),
         Command::Endpoints(options) => endpoints::run(options),
         Command::Events(options) => events::run(options),
+        Command::Contacts(options) => workspaces::contacts::run(options),
         Command::Deliveries(options) => deliveries::run(options),
         Command::Recalls(options) => recalls::run(options),
         Command::Hosts(options) => hosts::run(options),

@@ -168,6 +168,11 @@ impl Client {
         Record::parse(&self.send_patiently(Method::PATCH, path, Some(body)).await?)
     }
 
+    /// Deletes a resource, and returns the receipt.
+    pub async fn delete(&self, path: &str) -> anyhow::Result<Record> {
+        Record::parse(&self.send_patiently(Method::DELETE, path, None).await?)
+    }
+
     /// Creates a resource, and returns it. If it exists, the API refuses with the status 412.
     pub async fn put_if_absent(&self, path: &str, body: &Value) -> anyhow::Result<Record> {
         let request = self.prepare(Method::PUT, path, Some(body)).header(IF_NONE_MATCH, "*");

@@ -2,10 +2,14 @@
 //!
 //! Receivers and customers have written some of the text, so none of it reaches a terminal with its control characters.
 
+use std::io::IsTerminal;
+
+use anyhow::bail;
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use serde_json::Value;
 
 use super::client::Record;
+use crate::command::UsageError;
 
 /// The maximum length of a cell. The longest URL of an endpoint fits.
 const CELL_CHARS_MAX: usize = 2048;
@@ -16,6 +20,27 @@ const EXCERPT_CHARS_MAX: usize = 100;
 /// Prints a text. A reader that has seen enough, such as `head`, is not an error.
 pub fn print(text: &str) -> anyhow::Result<()> {
     Ok(crate::printing::try_stdout(text)?)
+}
+
+/// Fails unless a person agrees.
+pub fn confirm(question: &str) -> anyhow::Result<()> {
+    require_terminal()?;
+    eprint!("{question} [y/N] ");
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    if !["y", "yes"].contains(&answer.trim().to_lowercase().as_str()) {
+        bail!("nothing was changed");
+    }
+    Ok(())
+}
+
+/// Fails if nobody can be asked.
+pub fn require_terminal() -> anyhow::Result<()> {
+    if !std::io::stdin().is_terminal() {
+        let problem = "is missing, and there is no terminal to ask on; nothing was changed".to_owned();
+        bail!(UsageError { option: "yes", problem });
+    }
+    Ok(())
 }
 
 /// A line of JSON for each record.

@@ -1,8 +1,11 @@
-//! `recadero workspaces`: the plan and the addresses of a workspace, and a link to its console.
+//! `recadero workspaces`: the plan and the addresses of a workspace, a link to its console, and its deletion.
 //!
 //! `set` sends a `PATCH` first, so that it can say when it has created a workspace, whose id may be mistyped.
 //!
 //! Rejected: flags that add or remove one address. The API replaces the list, so one of two such changes could be lost.
+
+pub mod contacts;
+mod delete;
 
 use anyhow::Context;
 use recadero_core::ids::WorkspaceId;
@@ -17,9 +20,10 @@ use crate::input::flags::{self, Trimmed};
 const EXAMPLES: &str = "\
 Examples:
   recadero workspaces set acme --plan advanced --notify ops@acme.example
-  recadero workspaces link acme --name 'Ana Ruiz'";
+  recadero workspaces link acme --name 'Ana Ruiz'
+  recadero workspaces delete acme";
 
-/// Set the plan and the addresses of a workspace, or get a link to its console
+/// Set the plan and the addresses of a workspace, get a link to its console, or delete it
 ///
 /// These commands call the API. All but `show` need an admin token.
 #[derive(clap::Args, Clone)]
@@ -34,6 +38,7 @@ enum Command {
     Show(Show),
     Set(Set),
     Link(Link),
+    Delete(delete::Delete),
 }
 
 /// Show the plan and the addresses of a workspace
@@ -113,6 +118,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         Command::Show(options) => super::block_on(show(options)),
         Command::Set(options) => super::block_on(set(options)),
         Command::Link(options) => super::block_on(link(options)),
+        Command::Delete(options) => super::block_on(delete::run(options)),
     }
 }
 

@@ -1,7 +1,5 @@
 //! `recadero endpoints enable` and `disable`.
 
-use std::io::IsTerminal;
-
 use anyhow::{Context, bail};
 use recadero_api::request::time;
 use recadero_core::ids::{EndpointId, WorkspaceId};
@@ -11,8 +9,7 @@ use serde_json::json;
 
 use super::{Target, list};
 use crate::cli::client::{Api, Client, Record, Refusal, endpoint_path};
-use crate::cli::output::{self, count, text};
-use crate::command::UsageError;
+use crate::cli::output::{self, confirm, count, text};
 use crate::input::flags::{self, Trimmed};
 
 /// The reasons for which the service disables an endpoint by itself.
@@ -165,21 +162,6 @@ fn is_disabled_automatically(endpoint: &Record, since_ms: u64) -> bool {
     let is_automatic = AUTOMATIC_REASONS.iter().any(|reason| disabled["reason"] == *reason);
     let is_recent = time::parse(&text(&disabled["at"])).is_ok_and(|at_ms| at_ms >= since_ms);
     endpoint.text("status") == "disabled" && is_automatic && is_recent
-}
-
-/// Fails unless a person agrees.
-fn confirm(question: &str) -> anyhow::Result<()> {
-    if !std::io::stdin().is_terminal() {
-        let problem = "is missing, and there is no terminal to ask on; nothing was changed".to_owned();
-        bail!(UsageError { option: "yes", problem });
-    }
-    eprint!("{question} [y/N] ");
-    let mut answer = String::new();
-    std::io::stdin().read_line(&mut answer)?;
-    if !["y", "yes"].contains(&answer.trim().to_lowercase().as_str()) {
-        bail!("nothing was changed");
-    }
-    Ok(())
 }
 
 /// Prints an endpoint after its change.

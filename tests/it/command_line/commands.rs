@@ -16,7 +16,7 @@ use crate::rig::receiver::Receiver;
 use crate::rig::until;
 use crate::service::{Service, TIMEOUT};
 
-const COMMANDS: [&str; 17] = [
+const COMMANDS: [&str; 18] = [
     "serve",
     "dev",
     "publish",
@@ -29,6 +29,7 @@ const COMMANDS: [&str; 17] = [
     "tokens",
     "endpoints",
     "events",
+    "contacts",
     "keys",
     "openapi",
     "asyncapi",

@@ -1,9 +1,9 @@
-//! The commands that set a customer up: `workspaces` and `tokens`.
+//! The commands that set a customer up and remove their data: `workspaces`, `tokens` and `contacts`.
 
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use crate::command_line::dev::{call, start_empty};
+use crate::command_line::dev::{call, connect, start_empty};
 use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
 use crate::rig::until;
 use crate::service::{Service, TIMEOUT};
@@ -151,4 +151,68 @@ async fn dev_prints_the_link_that_confirms_an_address() {
     assert!(log.contains("e-mail to ana@acme.test: Confirm your address"), "{log}");
     let link = log.split_whitespace().find(|word| word.starts_with(&page)).unwrap();
     assert!(reqwest::get(link).await.unwrap().text().await.unwrap().contains("ana@acme.test"));
+}
+
+/// Runs a command line on a terminal, and types an answer. Returns its exit status and its output.
+async fn answered(process: &Process, line: &str, answer: &str) -> (i32, String) {
+    let script = "import os, pty, subprocess, sys\n\
+                  terminal, device = pty.openpty()\n\
+                  os.write(terminal, sys.argv[1].encode() + b'\\n')\n\
+                  sys.exit(subprocess.run(sys.argv[2:], stdin=device, stderr=subprocess.STDOUT, timeout=60).returncode)";
+    let mut python = std::process::Command::new(crate::rig::python::python().await);
+    python.args(["-c", script, answer, env!("CARGO_BIN_EXE_recadero")]).args(line.split(' '));
+    python.env_clear().env("RECADERO_API_URL", process.http()).env("RECADERO_API_TOKEN", ADMIN_TOKEN);
+    let output = python.output().unwrap();
+    (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
+}
+
+/// The workspace `acme`, at whose endpoint two events of Ana Tan and one of Bo wait.
+async fn with_waiting_events() -> Process {
+    let dev = start_empty(&[], &[]).await;
+    printed(&dev, "workspaces set acme --plan advanced --name Acmé").await;
+    let endpoint = format!("/v1/workspaces/acme/endpoints/{}", connect(&dev, "acme", "http://127.0.0.1:9/").await);
+    call(&dev, "POST", &format!("{endpoint}/disable"), json!({})).await;
+    let ana = json!({"id": "a/7", "firstName": "Ana", "lastName": "Tan", "phone": "+34600110001"});
+    for (id, contact) in [("e1", &ana), ("e2", &ana), ("e3", &json!({"id": 8, "firstName": "Bo"}))] {
+        let event = json!({"event_type": "message.sent", "event_id": id, "contact": contact});
+        call(&dev, "POST", "/v1/workspaces/acme/events", event).await;
+    }
+    let waiting = async || call(&dev, "GET", &endpoint, Value::Null).await["backlog"]["events"] == 3;
+    until("the events wait", TIMEOUT, waiting).await;
+    dev
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_erasure_asks_with_the_name_and_prints_what_it_has_erased() {
+    let dev = with_waiting_events().await;
+    let found = object(&dev, "events list --workspace acme --contact-contains 600.11.00.01").await;
+    assert_eq!(found["event_id"], "e1");
+    let (status, refused) = run_as(&dev, ADMIN_TOKEN, "contacts erase --workspace acme a/7").await;
+    assert!(status == 2 && refused.contains("--yes") && !refused.contains("Ana"), "{refused}");
+    let (status, asked) = answered(&dev, "contacts erase --workspace acme a/7", "n").await;
+    assert!(status == 1 && asked.contains("data of Ana Tan in acme?") && asked.contains("+34600110001"), "{asked}");
+    let (_, asked) = answered(&dev, "contacts erase --workspace acme Ana", "n").await;
+    assert!(asked.contains("no event has this id"), "{asked}");
+
+    let erased = printed(&dev, "contacts erase --workspace acme --event e1 --yes --json").await;
+    assert!(!erased.contains("Ana"), "a script's log gets no name: {erased}");
+    let receipt: Value = serde_json::from_str(&erased).unwrap();
+    assert_eq!(json!([receipt["matched"], receipt["waiting_events"], receipt["archived_events"]]), json!([true, 2, 2]));
+    assert!(printed(&dev, "contacts erase --workspace acme a/7 --yes").await.contains("nothing matched"));
+    let (status, erased) = answered(&dev, "contacts erase --workspace acme --event e3", "y").await;
+    assert!(status == 0 && erased.contains("data of Bo in acme?") && erased.contains(" erased\n"), "{erased}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_workspace_is_deleted_only_after_a_question_that_shows_it() {
+    let dev = with_waiting_events().await;
+    assert_eq!(run_as(&dev, ADMIN_TOKEN, "workspaces delete acme").await.0, 2);
+    let (status, asked) = answered(&dev, "workspaces delete acme", "").await;
+    assert!(status == 1 && asked.contains("Acmé") && asked.contains("waiting events  3"), "{asked}");
+    let receipt = object(&dev, "workspaces delete acme --yes").await;
+    assert_eq!(json!([receipt["workspace"], receipt["endpoints"], receipt["waiting_events"]]), json!(["acme", 1, 3]));
+    let (status, refused) = run_as(&dev, ADMIN_TOKEN, "workspaces delete acme --yes").await;
+    assert!(status == 1 && refused.contains("nothing was deleted"), "{refused}");
 }
