@@ -9,6 +9,7 @@ mod fixture;
 mod following;
 mod long_backlogs;
 mod pages;
+mod people;
 mod privacy;
 mod replays;
 mod send_again;
