@@ -5,7 +5,7 @@ mod intake;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_archive::{Archive, Owner};
+use recadero_archive::Archive;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::flow::gate::Gate;
 use recadero_core::ids::{LaneId, Partition};
@@ -19,10 +19,12 @@ use recadero_core::security::sha256;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Store;
 use recadero_core::store::append::ReadyNotifier as _;
+use recadero_core::store::membership::Owner;
 use recadero_delivery::Deliverer;
 use recadero_delivery::announce::Announcer;
 use recadero_delivery::egress::Egress;
 use recadero_delivery::members::Members;
+use recadero_delivery::replays::Replays;
 use recadero_intake::intake_health::IntakeHealth;
 use recadero_intake::queue_monitor;
 use recadero_intake::router::{self, Router};
@@ -195,13 +197,24 @@ async fn run_round(
             recadero_notify::run(partitions, &share, store, channels, telemetry, stop).await;
         });
     }
-    if let Some(archive) = archive.filter(|_| !is_lost) {
-        let owner = delivers.then(|| ArchiveOwner { members: members.clone(), announcer: announcer.clone() });
+    let owner: Arc<dyn Owner> = Arc::new(PartitionOwner { members: members.clone(), announcer: announcer.clone() });
+    if let Some(archive) = archive.clone().filter(|_| !is_lost) {
+        let owner = delivers.then(|| owner.clone());
         let stop = background_stop.clone();
-        background.spawn(async move { archive.run(owner.as_ref().map(|owner| owner as _), &stop).await });
+        background.spawn(async move { archive.run(owner.as_deref(), &stop).await });
     }
     if let Some(deliverer) = deliverer {
         tasks.spawn(deliverer.run(stop.clone()));
+        let replays = Replays {
+            store: components.store.clone(),
+            archive: archive.map(|archive| archive as _),
+            owner,
+            partitions: options.partitions,
+            limits: options.policy.limits.clone(),
+            clock: components.clock.clone(),
+            telemetry: components.telemetry.clone(),
+        };
+        tasks.spawn(replays.run(stop.clone()));
     }
 
     stop.cancelled().await;
@@ -227,13 +240,13 @@ async fn run_round(
     }
 }
 
-/// The deliverer that owns a partition also writes its files.
-struct ArchiveOwner {
+/// The deliverer that owns a partition also writes its files and drives its replays.
+struct PartitionOwner {
     members: Arc<Members>,
     announcer: Announcer,
 }
 
-impl Owner for ArchiveOwner {
+impl Owner for PartitionOwner {
     fn owns(&self, partition: Partition) -> bool {
         self.members.is_mine(partition)
     }

@@ -11,7 +11,7 @@ mod long_backlogs;
 mod pages;
 mod people;
 mod privacy;
-mod replays;
+pub mod replays;
 mod send_again;
 mod spilled;
 mod states;

@@ -2,5 +2,6 @@
 
 mod event_states;
 mod logs;
+mod replay_progress;
 mod resending;
 mod searching;

@@ -9,14 +9,14 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use recadero_api::Parts;
 use recadero_api::{AdminTokens, WorkspaceTokens, serve};
-use recadero_archive::Archive;
+use recadero_archive::{Archive, Owner};
 use recadero_core::attempts::attempt::{
     AttemptResult, ConnectTimes, FailureReason, FinishedAttempt, Outcome, Postponed,
 };
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::events::event_types::EventTypes;
-use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::process::clock::{Clock, TimeSource};
 use recadero_core::security::sensitive::Sensitive;
@@ -25,10 +25,12 @@ use recadero_core::store::Store;
 use recadero_core::store::append::{Append, Part, ReservedPermits};
 use recadero_core::store::lease::{Claim, ClaimRequest, Commit, Token};
 use recadero_core::store::records::AttemptRow;
+use recadero_core::store::replays::source::ReplaySource;
 use recadero_core::store::short_forms::{ShortAppend, ShortForms};
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::guard::Guard;
 use recadero_core::webhook::{Request, Sender};
+use recadero_delivery::replays::Replays;
 use recadero_memory::broker::LocalBroker;
 use recadero_memory::store::MemoryStore;
 use recadero_redis::{Access, Durability, Encryption, Options, RedisStore};
@@ -94,6 +96,16 @@ impl Sink for RecordedTelemetry {
         };
         self.0.lock().unwrap().push(short);
     }
+}
+
+pub struct SoleOwner;
+
+impl Owner for SoleOwner {
+    fn owns(&self, _: Partition) -> bool {
+        true
+    }
+
+    fn notify_ready(&self, _: Vec<LaneId>) {}
 }
 
 /// The store that the API uses.
@@ -221,6 +233,20 @@ impl Service {
     /// Serves the API with an archive from now on.
     pub async fn serve_with(&mut self, archive: Arc<Archive>) {
         (self.address, self.serving) = listen(self.api.clone(), Some(archive), &self.stop).await;
+    }
+
+    /// Drives replays as a deliverer does, for ever. Nothing delivers their events.
+    pub async fn drive_replays(&self, archive: Option<Arc<dyn ReplaySource>>) {
+        let replays = Replays {
+            store: self.store.clone(),
+            archive,
+            owner: Arc::new(SoleOwner),
+            partitions: PARTITIONS,
+            limits: self.api.policy.limits.clone(),
+            clock: self.api.clock.clone(),
+            telemetry: Telemetry::default(),
+        };
+        replays.run(CancellationToken::new()).await;
     }
 
     /// The URL of the store's Redis.

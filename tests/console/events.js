@@ -122,7 +122,7 @@ module.exports = (shared) => describe("events", { concurrency: false }, () => {
         await page.getByRole("heading", { name: "Resend 4 events?" }).waitFor();
         await user.checkPage("resend-confirmation");
         await page.getByRole("button", { name: "Resend" }).click();
-        await page.getByText("Events resent: 4 of 4").waitFor();
+        await page.getByText("Resend finished: 4 of 4 delivered").waitFor();
         await user.checkPage("resend-done");
         await until("the events to be delivered again", () => receiver.requests.length === before + 4);
         assert.deepEqual(receiver.deliveredIds().slice(before), ["m-1", "m-2", "m-3", "m-5"]);

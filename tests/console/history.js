@@ -101,7 +101,9 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
         await page.getByRole("heading", { name: `Resend ${EVENTS} events?` }).waitFor();
         await page.getByRole("button", { name: "Resend", exact: true }).click();
         await until("the day to arrive", () => receiver.requests.length >= EVENTS);
-        await page.getByText(new RegExp(`${EVENTS} of ${EVENTS}|Resent ${EVENTS}`)).first().waitFor();
+        // With so short a log, the page cannot say that all were delivered.
+        await page.getByText(new RegExp(`Resend finished: \\d+ of ${EVENTS} delivered`)).waitFor();
+        await page.getByText(/Waiting: 0 · Failed: 0 · Result not recorded: \d+/).waitFor();
         await user.checkPage("history-resent");
         assert.deepEqual(receiver.deliveredIds(), ofTheDay);
         const numbers = receiver.requests.map(({ headers }) => Number(headers["x-webhook-original-sequence"]));

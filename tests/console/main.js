@@ -14,7 +14,7 @@ const FILES = process.env.RECADERO_TEST_CONSOLE_FILES?.split(",") ?? [
     "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview",
     "batches", "history", "general", "support", "catalogue", "host_page", "layout", "orders", "event_states",
     "backlog", "behind", "repair", "advice", "chat", "results", "lists", "notices/addresses", "security/secrets",
-    "forms/input", "people/find_and_erase",
+    "forms/input", "people/find_and_erase", "replays/resending",
 ];
 
 const shared = {};

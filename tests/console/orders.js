@@ -15,12 +15,12 @@ const WORDS = {
     en: {
         field: "text in the body", searched: "We searched the stored bodies", delivered: "Delivered", type: "Event type",
         none: "No event was found.", more: "More filters", subject: "Subject ID", again: "Resend events", confirm: "Resend",
-        question: "Resend 2 events?", done: "Events resent: 2 of 2", back: "Go back", noMatch: "Nothing matched",
+        question: "Resend 2 events?", done: "Resend finished: 2 of 2 delivered", back: "Go back", noMatch: "Nothing matched",
     },
     es: {
         field: "texto del cuerpo", searched: "Hemos buscado palabras completas", delivered: "Entregado", type: "Tipo de evento",
         none: "No se ha encontrado ningún evento.", more: "Más filtros", subject: "ID del sujeto", again: "Reenviar eventos",
-        confirm: "Reenviar", question: "¿Reenviar 2 eventos?", done: "Eventos reenviados: 2 de 2",
+        confirm: "Reenviar", question: "¿Reenviar 2 eventos?", done: "Reenvío terminado. Entregados: 2 de 2",
         back: "Volver", noMatch: "Nada coincide",
     },
 };

@@ -55,7 +55,7 @@ module.exports = (shared) => describe("results of actions", { concurrency: false
         await press("Resend");
 
         await page.getByRole("heading", { name: "Events are being delivered" }).waitFor();
-        await page.getByText("Events resent: 3 of 3").waitFor();
+        await page.getByText("Resend finished: 3 of 3 delivered").waitFor();
         await page.locator("#delivered").getByText("3", { exact: true }).waitFor();
         assert.doesNotMatch(await page.locator("main").innerText(), /Failing|not delivered/);
         await user.checkPage("results-resent");

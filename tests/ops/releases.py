@@ -355,10 +355,17 @@ def resend(site, facts, answers):
             results[f"{name}: {dropped[0]}"] = site.request("POST", f"{endpoint['path']}/dropped/{dropped[0]}/resend")[
                 0
             ]
-            results[f"{name}: recover"] = site.api(
-                "POST", f"{endpoint['path']}/recover", {"since": "2000-01-01T00:00:00Z"}
-            )
+            results[f"{name}: recover"] = {"resent": resend_all_dropped(site, endpoint)}
     return results
+
+
+def resend_all_dropped(site, endpoint):
+    """Queues them at once, as `recover` did in the recorded releases. A replay would wait for a deliverer."""
+    resent = 0
+    while rows := site.api("GET", f"{endpoint['path']}/dropped")["data"]:
+        for row in rows:
+            resent += site.api("POST", f"{endpoint['path']}/dropped/{row['event_id']}/resend")["resent"]
+    return resent
 
 
 def read_outcomes(site):

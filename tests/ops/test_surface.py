@@ -10,6 +10,7 @@ PREVIOUS = from_text(read("tests/releases/surface.txt"))
 EXCEPTIONS = {
     "recadero bench: --store-format": "pass `--store-format` to `recadero bench`",
     "openapi input Rotate: other-fields": "send unknown fields to `rotate-secret`",
+    "metric recadero_store_operation_duration_seconds operation: dropped_span": "lose the operation `dropped_span`",
 }
 
 

@@ -260,7 +260,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::DropLosesEntry,
         file: "crates/memory/src/store/state/endpoint.rs",
-        correct: "reason != DropReason::BacklogBytes && !event.is_erased()",
+        correct: "reason != DropReason::BacklogBytes",
         wrong: "false",
     },
     Patch {
@@ -293,7 +293,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::ResentUnmarked,
-        file: "crates/memory/src/store/state/endpoint.rs",
+        file: "crates/memory/src/store/state/copies.rs",
         correct: "resend: «true»",
         wrong: "false",
     },
@@ -792,8 +792,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::DamageStopsReplays,
         file: "crates/delivery/src/replays.rs",
-        correct: "unavailable_groups.contains(&group)",
-        wrong: "omissions.is_incomplete()",
+        correct: "in «found.unwrap_or_default()»",
+        wrong: "found.unwrap_or_default().into_iter().take(1).collect::<Vec<_>>()",
     },
     Patch {
         bug: Bug::JumpExpiresEvents,
@@ -839,7 +839,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::CopyNotRecorded,
-        file: "crates/memory/src/store/state/endpoint.rs",
+        file: "crates/memory/src/store/state/copies.rs",
         correct: "earlier_seq > 0",
         wrong: "false",
     },
@@ -937,6 +937,12 @@ const PATCHES: &[Patch] = &[
         file: "crates/core/src/store/membership/interventions.rs",
         correct: "self.workspace.as_ref().is_none_or(|own| own == workspace)",
         wrong: "true",
+    },
+    Patch {
+        bug: Bug::WithdrawnCopyLost,
+        file: "crates/memory/src/store/state/copies.rs",
+        correct: "reason.is_resendable()",
+        wrong: "!reason.is_resendable()",
     },
     Patch {
         bug: Bug::FollowerSkipsFiles,

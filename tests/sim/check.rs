@@ -30,6 +30,7 @@ mod model;
 mod moves;
 mod outage;
 mod quota;
+pub mod replays;
 mod reports;
 mod restoration;
 pub mod spill;
@@ -164,6 +165,8 @@ pub enum Invariant {
     /// No request begins during a pause of deliveries. None has a recalled event, also as a copy or in a batch. Every other event
     /// arrives in its contact's order, unless its owner has discarded it.
     Incidents,
+    /// A replay queues one copy of a dropped event. That arrives, or is withdrawn by a stop and returns to the dropped list.
+    Replays,
 }
 
 impl Invariant {

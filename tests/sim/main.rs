@@ -81,6 +81,10 @@ fn run(scenario: &Scenario) -> (Vec<Entry>, Vec<Violation>) {
         let violations = check::incidents::check(&trace);
         return (trace, violations);
     }
+    if scenario.profile == Profile::Replays {
+        let violations = check::replays::check(&trace);
+        return (trace, violations);
+    }
     let quota = QuotaSettings {
         limit: scenario.quota_limit,
         window_ms: scenario.quota_window_s * 1000,
@@ -180,6 +184,14 @@ mod seeds_with_spilled_backlogs_violate_no_invariant {
 
     shards!((0..128).map(|n| Profile::Spill.seeds().start + n / 8 + n % 8 * 16); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5,
         shard_7 6, shard_8 7);
+}
+
+#[test]
+fn seeds_with_stopped_replays_violate_no_invariant() {
+    let seeds = Profile::Replays.seeds().take(24);
+    check_seeds(seeds.clone());
+    let withdraws = |entry: &Entry| matches!(entry.event, trace::TraceEvent::CopyWithdrawn { .. });
+    assert!(run(&Scenario::from_seed(seeds.min().unwrap())).0.iter().any(withdraws));
 }
 
 mod seeds_with_incidents_violate_no_invariant {

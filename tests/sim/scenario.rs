@@ -9,6 +9,7 @@ mod incidents;
 mod moves;
 mod neighbours;
 mod profile;
+mod replays;
 mod spill;
 mod timeouts;
 
@@ -210,6 +211,10 @@ pub enum Action {
     Replay {
         endpoint: usize,
     },
+    /// Cancels the running replay. A deliverer then withdraws its copies.
+    StopReplay {
+        endpoint: usize,
+    },
     /// Resends a delivered or skipped event: 0 is the newest.
     Resend {
         endpoint: usize,
@@ -329,6 +334,9 @@ impl Scenario {
         }
         if profile == Profile::Incidents {
             return incidents::generate(seed);
+        }
+        if profile == Profile::Replays {
+            return replays::generate(seed);
         }
         if matches!(profile, Profile::Neighbours | Profile::Borrowing) {
             return neighbours::generate(profile, seed);

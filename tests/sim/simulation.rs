@@ -268,6 +268,7 @@ impl Simulation {
             Action::DeleteEndpoint { endpoint } => self.delete_endpoint(*endpoint).await,
             Action::Recover { endpoint } => self.recover(*endpoint).await,
             Action::Replay { endpoint } => self.start_replay(*endpoint).await,
+            Action::StopReplay { endpoint } => self.stop_replay(*endpoint).await,
             Action::Resend { endpoint, back } => self.resend(*endpoint, *back).await,
             Action::Retry { endpoint } => self.retry(*endpoint).await,
             Action::Skip { endpoint } => self.skip(*endpoint).await,

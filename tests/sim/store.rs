@@ -5,7 +5,6 @@
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -50,10 +49,10 @@ use recadero_core::store::overview::Overview;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::StatusChange;
 use recadero_core::store::records::{
-    Attempt, AttemptRow, Config, Consequence, DroppedEvent, DroppedSpan, Endpoint, HourStats, PutResult, QuotaUse,
-    ResendFrom, ResendResult, Unblock, UrlPart, Workspace,
+    Attempt, AttemptRow, Config, Consequence, DroppedEvent, Endpoint, HourStats, PutResult, QuotaUse, ResendFrom,
+    ResendResult, Unblock, UrlPart, Workspace,
 };
-use recadero_core::store::replays::{Replay, StoredCopy};
+use recadero_core::store::replays::{QueuedCopy, Replay, StoredCopy};
 use recadero_core::store::restore::{RestoreRequest, RestoreStep};
 use recadero_core::store::retrying_lane::RetryingLane;
 use recadero_core::store::scans::{Discard, Enabling, Lookup, Matches, Scope};
@@ -1080,16 +1079,6 @@ impl QueryStore for Connection {
     ) -> Result<Vec<DroppedEvent>> {
         self.memory().dropped(workspace, endpoint, seek, limit).await
     }
-    async fn dropped_span(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        span_ms: Range<u64>,
-        after: Option<u64>,
-        limit: usize,
-    ) -> Result<DroppedSpan> {
-        self.memory().dropped_span(workspace, endpoint, span_ms, after, limit).await
-    }
     async fn kept_payloads(
         &self,
         workspace: &WorkspaceId,
@@ -1158,6 +1147,39 @@ impl ReplayStore for Connection {
     }
     async fn replaying(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>> {
         self.memory().replaying(partitions).await
+    }
+    async fn resend_stored(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        events: &[(EventId, ResendFrom)],
+        replay: &Replay,
+    ) -> Result<Option<ResendResult>> {
+        let effect = async {
+            let resent = self.memory().resend_stored(workspace, endpoint, events, replay).await?;
+            let done = resent.iter().flat_map(|resent| &resent.done);
+            for ((event, _), _) in events.iter().zip(done).filter(|(_, done)| **done) {
+                let (endpoint, event) = (endpoint.to_string(), event.to_string());
+                self.store.trace.record(TraceEvent::EventResent { endpoint, event });
+            }
+            Ok(resent)
+        };
+        self.process.call(effect).await
+    }
+    async fn withdraw(&self, workspace: &WorkspaceId, endpoint: &EndpointId, copies: &[QueuedCopy]) -> Result<u64> {
+        let effect = async {
+            let mut withdrawn = 0;
+            for copy in copies {
+                if self.memory().withdraw(workspace, endpoint, &[*copy]).await? == 1 {
+                    let past = self.memory().history(workspace, endpoint, copy.seq - 1, 1).await?.events.remove(0);
+                    let (endpoint, event) = (endpoint.to_string(), past.id.to_string());
+                    self.store.trace.record(TraceEvent::CopyWithdrawn { endpoint, event });
+                    withdrawn += 1;
+                }
+            }
+            Ok(withdrawn)
+        };
+        self.process.call(effect).await
     }
     async fn stored_copies(
         &self,

@@ -303,6 +303,11 @@ pub enum TraceEvent {
         endpoint: String,
         event: String,
     },
+    /// A copy of a stopped replay was taken out of its lane.
+    CopyWithdrawn {
+        endpoint: String,
+        event: String,
+    },
     /// The owner asked for all dropped events again.
     ReplayStarted {
         endpoint: String,

@@ -428,13 +428,15 @@ impl Simulation {
         }
     }
 
-    /// Starts the first replay of an endpoint, for all events that were dropped so far.
+    /// Starts the first replay of an endpoint, or one after a stop, for all events that were dropped so far.
     pub async fn start_replay(&self, number: usize) {
         let Some(endpoint) = self.known_endpoint(number) else { return };
         let dropped = self.dropped(&endpoint).await;
+        let last = self.store.memory.replay(&endpoint.workspace_id(), &endpoint.id).await.unwrap();
+        let version = last.filter(|last| last.state == ReplayState::Cancelled).map_or(1, |last| last.version + 1);
         let replay = Replay {
-            version: 1,
-            id: "replay".to_owned(),
+            version,
+            id: format!("replay-{version}"),
             filter: ReplayFilter { dropped: Some(true), ..ReplayFilter::default() },
             state: ReplayState::Running,
             created_ms: START_UNIX_MS + self.trace.now_ms(),
@@ -442,12 +444,21 @@ impl Simulation {
             resent: 0,
             gaps: Vec::new(),
             selection: Default::default(),
+            progress: Default::default(),
             after: 0,
             until: dropped.iter().map(|dropped| dropped.seq).max().unwrap_or(0),
         };
         if self.store.memory.put_replay(&endpoint.workspace_id(), &endpoint.id, &replay).await.unwrap() {
             self.trace.record(TraceEvent::ReplayStarted { endpoint: endpoint.id.to_string() });
         }
+    }
+
+    pub async fn stop_replay(&self, number: usize) {
+        let Some(endpoint) = self.known_endpoint(number) else { return };
+        let last = self.store.memory.replay(&endpoint.workspace_id(), &endpoint.id).await.unwrap();
+        let Some(last) = last else { return };
+        let cancelled = Replay { version: last.version + 1, state: ReplayState::Cancelled, ..last };
+        self.store.memory.put_replay(&endpoint.workspace_id(), &endpoint.id, &cancelled).await.unwrap();
     }
 
     /// Resends a delivered or skipped event, but only if no copy of it is waiting. With two copies in a lane, the trace

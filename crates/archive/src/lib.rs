@@ -53,12 +53,13 @@ use parking_lot::Mutex;
 use recadero_core::events::event_types::{EventTypes, PlansByType};
 use recadero_core::flow::gate::Gate;
 use recadero_core::flow::keyed_permits::KeyedPermits;
-use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::{ArchiveWork, Telemetry, TelemetryEvent};
 use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::{ArchivePolicy, Limits, Plans};
 use recadero_core::store::archive::BlockCipher;
 use recadero_core::store::journal::{JournalStatus, JournalStore};
+pub use recadero_core::store::membership::Owner;
 use recadero_core::store::{self, Store};
 use tokio_util::sync::CancellationToken;
 
@@ -102,15 +103,6 @@ pub struct Parts {
     pub telemetry: Telemetry,
     /// A random number, which makes the names of this process's files unique.
     pub seed: u64,
-}
-
-/// The deliverer of this process, which writes the files of its partitions.
-pub trait Owner: Send + Sync {
-    /// Whether it owns a partition.
-    fn owns(&self, partition: Partition) -> bool;
-
-    /// Reports lanes that became ready.
-    fn notify_ready(&self, lanes: Vec<LaneId>);
 }
 
 /// The archive of an installation.
@@ -158,7 +150,7 @@ impl Archive {
     }
 
     /// Keeps the journals within their limit until `stop`. With an owner, it also writes and maintains files and advances
-    /// replays and refills, and stores what waits before it returns.
+    /// refills, and stores what waits before it returns.
     pub async fn run(&self, owner: Option<&dyn Owner>, stop: &CancellationToken) {
         // The store may have other data than in an earlier run.
         self.last_check.forget();
@@ -166,7 +158,7 @@ impl Archive {
         let writes = owner.is_some();
         let owned_work = async {
             if let Some(owner) = owner {
-                tokio::join!(biased; self.write(owner, &statuses), self.keep_house(owner), self.replay(owner), self.feed(owner));
+                tokio::join!(biased; self.write(owner, &statuses), self.keep_house(owner), self.feed(owner));
             }
         };
         stop.run_until_cancelled(async {

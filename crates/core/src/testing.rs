@@ -297,6 +297,8 @@ pub enum Bug {
     RecalledBatchMember,
     /// A recall for one workspace applies to all.
     RecallsAllWorkspaces,
+    /// The withdrawn copy of a dropped event does not return to the dropped list.
+    WithdrawnCopyLost,
 }
 
 #[cfg(feature = "testing")]

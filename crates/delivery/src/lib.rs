@@ -40,7 +40,7 @@ mod per_pool;
 mod permits;
 mod predecessors;
 mod ready;
-mod replays;
+pub mod replays;
 mod scheduler;
 mod stalls;
 mod turns;
@@ -105,14 +105,6 @@ impl Deliverer {
             ),
             ended.clone(),
         ));
-        let replays = replays::Replays {
-            components: self.components.clone(),
-            members: self.members.clone(),
-            waker: self.waker.clone(),
-            partitions: self.options.partitions,
-            limits: self.options.policy.limits.clone(),
-        };
-        let replays = tokio::spawn(replays.run(ended.clone()));
         let member = self.options.member.clone();
         let listener = tokio::spawn(self.waker.clone().listen(member, self.components.store.clone(), ended.clone()));
         let watch = tokio::spawn(egress::watch::run(context.clone(), ended.clone()));
@@ -120,6 +112,6 @@ impl Deliverer {
         self.scheduler.run(stop).await;
         ended.cancel();
         // The tasks end at their next await. A panic in one of them was already printed, and the process is stopping.
-        let _ = tokio::join!(maintenance, replays, listener, watch, postponed);
+        let _ = tokio::join!(maintenance, listener, watch, postponed);
     }
 }

@@ -1,98 +1,99 @@
-//! Moves the events of replays from the store into their lanes, a few at a time. New events therefore never wait
-//! behind thousands of old ones, and a replay can be cancelled.
+//! Drives replays: keeps a few seconds of copies in the lanes, counts how they end, and withdraws them after a stop.
 //!
-//! A process finds the running replays of its partitions, and gives each a [`Feed`]. Their steps run one after the other.
+//! A process finds the running replays of its partitions, and gives each a [`Feed`] in a task of its own. A feed decides how many
+//! events to add, and a [source](ReplaySource) finds them: the [store](stored) or the archive.
+//!
+//! All that matters is in the replay's record, and each write checks its version. So a feed can end at any moment, and two
+//! processes can have one for the same replay.
 
 mod feed;
+mod stored;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero_core::flow::keyed_permits::KeyedPermits;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::process::clock::Clock;
 use recadero_core::settings::policy::Limits;
 use recadero_core::store::damage::{Omissions, StorePart};
-use recadero_core::store::{Result, StoreError};
-use tokio::time::Instant;
+use recadero_core::store::membership::Owner;
+use recadero_core::store::replays::source::ReplaySource;
+use recadero_core::store::{Result, Store};
+use tokio::task::{AbortHandle, JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use self::feed::Feed;
-use crate::components::Components;
-use crate::members::Members;
 use crate::partition_reads;
-use crate::scheduler::Waker;
 
-/// How often new replays are looked for, and those that have failed or paused are tried again.
+/// How often new replays are looked for, and those that have failed are tried again.
 const SEARCH_EVERY: Duration = Duration::from_secs(2);
 
-type Feeds = BTreeMap<(WorkspaceId, EndpointId), Feed>;
+/// The steps that run at the same time, and how many of them can wait for the same server.
+const STEPS_AT_ONCE: usize = 32;
+const STEPS_PER_SERVER: usize = 4;
 
-/// Advances the replays of this process's partitions.
+/// Drives the replays of an owner's partitions.
 pub struct Replays {
-    pub components: Components,
-    pub members: Arc<Members>,
-    pub waker: Waker,
+    pub store: Arc<dyn Store>,
+    /// Without it, a replay from the archive waits.
+    pub archive: Option<Arc<dyn ReplaySource>>,
+    pub owner: Arc<dyn Owner>,
     /// The number of partitions of the store.
     pub partitions: u16,
     pub limits: Limits,
+    pub clock: Clock,
+    pub telemetry: Telemetry,
 }
+
+/// What a step waits for. A server that hangs must not hold up the replays of the others.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Server {
+    /// A call group of the store.
+    Store(u16),
+    Archive,
+}
+
+type Target = (WorkspaceId, EndpointId);
 
 impl Replays {
     /// Runs until `stop`.
     pub async fn run(self, stop: CancellationToken) {
-        let mut feeds = Feeds::new();
-        let mut search_at = Instant::now() + SEARCH_EVERY;
-        loop {
-            let due_at = feeds.values().map(|feed| feed.due_at).fold(search_at, Instant::min);
-            tokio::select! {
-                biased;
-                () = stop.cancelled() => return,
-                () = tokio::time::sleep_until(due_at) => {}
+        let replays = Arc::new(self);
+        let permits = Arc::new(KeyedPermits::new(STEPS_AT_ONCE, STEPS_PER_SERVER));
+        let mut tasks = JoinSet::new();
+        let mut feeds: BTreeMap<Target, AbortHandle> = BTreeMap::new();
+        // The heartbeat reports a store that is unavailable.
+        while let Some(found) = stop.run_until_cancelled(replays.search()).await {
+            while tasks.try_join_next().is_some() {}
+            feeds.retain(|_, task| !task.is_finished());
+            for target in found.unwrap_or_default() {
+                let feed = || tasks.spawn(replays.clone().drive(target.clone(), permits.clone()));
+                feeds.entry(target.clone()).or_insert_with(feed);
             }
-            let omissions = Omissions::new(&self.components.telemetry, "replay");
-            if Instant::now() >= search_at {
-                // The heartbeat reports a store that is unavailable.
-                feeds = self.search(feeds, &omissions).await.unwrap_or_default();
-                search_at = Instant::now() + SEARCH_EVERY;
-            }
-            feeds = self.advance(feeds, &omissions).await;
+            stop.run_until_cancelled(tokio::time::sleep(SEARCH_EVERY)).await;
         }
     }
 
-    /// Returns a feed for each running replay, which is the known one if there is one.
-    async fn search(&self, mut known: Feeds, omissions: &Omissions) -> Result<Feeds> {
-        let store = &self.components.store;
-        let mine: Vec<_> = (0..self.partitions).map(Partition).filter(|it| self.members.is_mine(*it)).collect();
+    /// The endpoints whose replays are active.
+    async fn search(&self) -> Result<Vec<Target>> {
+        let store = &self.store;
+        let omissions = self.omissions();
+        let mine: Vec<_> = (0..self.partitions).map(Partition).filter(|it| self.owner.owns(*it)).collect();
         let replaying =
-            partition_reads::read(&**store, omissions, &mine, |it| *it, |some| store.replaying(some)).await?;
-        let mut feeds = Feeds::new();
-        for target in replaying.into_iter().flat_map(|(_, endpoints)| endpoints) {
-            let feed = known.remove(&target).unwrap_or_else(Feed::new);
-            feeds.insert(target, feed);
-        }
-        Ok(feeds)
+            partition_reads::read(&**store, &omissions, &mine, |it| *it, |some| store.replaying(some)).await?;
+        Ok(replaying.into_iter().flat_map(|(_, endpoints)| endpoints).collect())
     }
 
-    /// Takes the steps that are due. Returns the feeds that go on. The next search finds the others again if they still
-    /// run, such as after a full store has refused their events.
-    async fn advance(&self, feeds: Feeds, omissions: &Omissions) -> Feeds {
-        let mut going_on = Feeds::new();
-        // A store that has just stopped answering must not cost a timeout for each replay.
-        let mut unavailable_groups = BTreeSet::new();
-        for ((workspace, endpoint), mut feed) in feeds {
-            let partition = Partition::of(&workspace, self.partitions);
-            let group = self.components.store.call_group(partition);
-            if unavailable_groups.contains(&group) || !self.members.is_mine(partition) {
-                continue;
-            }
-            let is_due = feed.due_at <= Instant::now();
-            let result = if is_due { feed.step(self, &workspace, &endpoint).await } else { Ok(true) };
-            match omissions.unless_damaged(result, || StorePart::Endpoint(workspace.clone(), endpoint.clone())) {
-                Ok(Some(true)) => drop(going_on.insert((workspace, endpoint), feed)),
-                Err(StoreError::Unavailable(_)) => drop(unavailable_groups.insert(group)),
-                Ok(_) | Err(_) => {}
-            }
-        }
-        going_on
+    /// Drives one replay until it ends or fails. The next search finds it again if it is still active.
+    async fn drive(self: Arc<Self>, (workspace, endpoint): Target, permits: Arc<KeyedPermits<Server>>) {
+        let result = Feed::new(&self, &permits, &workspace, &endpoint).run().await;
+        let _ = self.omissions().unless_damaged(result, || StorePart::Endpoint(workspace, endpoint));
+    }
+
+    fn omissions(&self) -> Omissions {
+        Omissions::new(&self.telemetry, "replay")
     }
 }

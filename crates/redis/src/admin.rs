@@ -31,8 +31,8 @@ use redis::Value;
 
 use self::routing_text::{RoutingText, added_route, with_added_routes};
 use self::scripts::{
-    Disable, HandOver, HandoverCode, PutCode, PutEndpoint, PutWorkspace, ReadRouting, RecordTest, Resend, Restore,
-    RevokeTokens, RoutingChange, RoutingReply, SwitchCode, UnblockLane,
+    Disable, HandOver, HandoverCode, PutCode, PutEndpoint, PutWorkspace, ReadRouting, RecordTest, Resend, ResentEvent,
+    Restore, RevokeTokens, RoutingChange, RoutingReply, SwitchCode, UnblockLane,
 };
 use crate::RedisStore;
 use crate::append::read_routing;
@@ -41,6 +41,7 @@ use crate::connection::reply::bytes;
 use crate::encoding::stored_config;
 use crate::encoding::unknown_fields::to_json_over;
 use crate::lanes::generations::{Generation, Generations};
+use crate::replays::scripts::ReplayUpdate;
 use crate::scans::Scan;
 use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
 use crate::scripts::arguments::{Digits, Key};
@@ -149,8 +150,10 @@ impl AdminStore for RedisStore {
         from: ResendFrom,
         events: &[EventId],
     ) -> Result<ResendResult> {
-        let resend = |store: Self| async move { store.resend_events(workspace, endpoint, from, events).await };
-        self.change(StoreOperation::Resend, self.partition(workspace), resend).await
+        let events = &Vec::from_iter(events.iter().map(|id| (id.clone(), from)));
+        let resend = |store: Self| async move { store.resend_events(workspace, endpoint, events, None).await };
+        let result = self.change(StoreOperation::Resend, self.partition(workspace), resend).await?;
+        Ok(result.unwrap_or_else(|| ResendResult { done: vec![false; events.len()], ..ResendResult::default() }))
     }
 
     async fn record_test(
@@ -329,25 +332,24 @@ impl RedisStore {
         })
     }
 
-    async fn resend_events(
+    /// A refusal has `is_spilled`, whatever its cause. Returns `None` if the endpoint does not exist.
+    pub(crate) async fn resend_events(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
-        from: ResendFrom,
-        events: &[EventId],
-    ) -> Result<ResendResult> {
+        events: &[(EventId, ResendFrom)],
+        replay: Option<ReplayUpdate>,
+    ) -> Result<Option<ResendResult>> {
         let (expectation, expected) = self.identities.expect_appends(self.partition(workspace));
-        let ids = events.iter().map(EventId::to_string).collect();
-        let resend = Resend { are_dropped: from == ResendFrom::Dropped, ids, expectation };
-        let nothing = ResendResult { done: vec![false; events.len()], ..ResendResult::default() };
-        let Some(reply) = self.run_on_lanes(workspace, endpoint, &resend).await? else {
-            return Ok(nothing);
-        };
-        if reply.is_spilled {
-            return Ok(ResendResult { is_spilled: true, ..nothing });
+        let event =
+            |(id, from): &(EventId, _)| ResentEvent { id: id.to_string(), is_dropped: *from == ResendFrom::Dropped };
+        let resend = Resend { events: events.iter().map(event).collect(), replay, expectation };
+        let Some(reply) = self.run_on_lanes(workspace, endpoint, &resend).await? else { return Ok(None) };
+        if reply.is_refused {
+            return Ok(Some(ResendResult { done: vec![false; events.len()], ready: Vec::new(), is_spilled: true }));
         }
         self.identities.note_append(expected, reply.appends);
-        Ok(ResendResult { done: reply.done, ready: reply.ready, is_spilled: false })
+        Ok(Some(ResendResult { done: reply.done, ready: reply.ready, is_spilled: false }))
     }
 
     async fn stored_routing(&self, workspace: &WorkspaceId, only_adds: bool) -> Result<RoutingReply> {

@@ -318,6 +318,7 @@ impl RedisStore {
         let events = request.events.iter().map(|event| ArchivedEvent {
             metadata: event::encode_archived(event),
             body: self.stored_body(workspace, &event.id, &event.body),
+            was_missed: request.was_missed(event),
         });
         let (expectation, expected) = self.identities.expect_appends(self.partition(workspace));
         let resend = ResendArchived {
@@ -325,7 +326,6 @@ impl RedisStore {
             replay,
             events_max,
             bytes_max,
-            were_missed: request.replay.as_ref().is_some_and(|replay| replay.filter.missed),
             events: events.collect(),
             expectation,
         };

@@ -7,7 +7,6 @@ pub(crate) mod query_replies;
 pub(crate) mod scripts;
 pub(crate) mod unknown_rows;
 
-use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -21,9 +20,7 @@ use recadero_core::store::damage::Readable;
 use recadero_core::store::history::{History, LogReach, PastDrop, first_seq};
 use recadero_core::store::overview::{Attention, Overview};
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{
-    Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, UrlPart, Workspace,
-};
+use recadero_core::store::records::{Attempt, DroppedEvent, Endpoint, HourStats, QuotaUse, UrlPart, Workspace};
 use recadero_core::store::retrying_lane::RetryingLane;
 use recadero_core::store::scans::{Lookup, Matches, Scope};
 use recadero_core::store::search::{Found, Search};
@@ -32,8 +29,8 @@ use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 
 use self::query_replies::{read_attempts, read_dropped_event, read_drops, read_past_events, sum_hours};
 use self::scripts::{
-    EventReply, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedEvent, ReadDroppedSpan, ReadDropsOf,
-    ReadHistory, ReadKeptPayloads, ReadLogReach, ReadProgress, ReadQuota, ReadRetrying, ReadStats, SpanReply,
+    EventReply, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedEvent, ReadDropsOf, ReadHistory,
+    ReadKeptPayloads, ReadLogReach, ReadProgress, ReadQuota, ReadRetrying, ReadStats,
 };
 use crate::RedisStore;
 use crate::append::read_routing;
@@ -256,27 +253,6 @@ impl QueryStore for RedisStore {
             page.reverse();
         }
         Ok(page)
-    }
-
-    async fn dropped_span(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        span_ms: Range<u64>,
-        after: Option<u64>,
-        limit: usize,
-    ) -> Result<DroppedSpan> {
-        let read = ReadDroppedSpan {
-            since_ms: span_ms.start,
-            before_ms: span_ms.end,
-            after: after.map(Digits),
-            limit: limit.min(PAGE_ROWS_MAX),
-        };
-        let call = self.endpoint_call(workspace, endpoint, &read);
-        let step =
-            |store: Self| async move { store.timed(StoreOperation::DroppedSpan, store.connections.run(&call)).await };
-        let SpanReply { events, next } = self.scan_step(workspace, Scan::Move, step).await?;
-        Ok(DroppedSpan { events, next })
     }
 
     async fn kept_payloads(

@@ -93,7 +93,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("paced", "set", "those of them whose events wait because of their pace"),
     ("visits", "sorted set", "endpoints, by the time at which maintenance is due, in ms; see maintenance/visits.lua"),
     ("releasing", "set", "endpoints to which a new plan or rate of their workspace has to be applied"),
-    ("replaying", "set", "endpoints with a running replay"),
+    ("replaying", "set", "endpoints with an active replay"),
     ("spilled", "set", "endpoints whose backlog continues in the archive; see spill/spill.lua"),
     ("borrowers", "hash", "endpoints beyond the plain limits; see memory_pressure/borrowing.lua"),
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),

@@ -15,6 +15,10 @@ use crate::input::flags;
 /// How often `--wait` asks for the progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
+/// The fields that count the events which are not delivered, each with its words.
+const OTHER_COUNTS: [(&str, &str); 4] =
+    [("waiting", "waiting"), ("failed", "failed"), ("unsent", "not sent"), ("unknown", "without a recorded result")];
+
 const EXAMPLES: &str = "\
 Examples:
   recadero endpoints replay --workspace acme ep_… --state dropped --dry-run   Count the dropped events
@@ -34,10 +38,10 @@ pub struct Options {
     /// Only count the events
     #[arg(long, conflicts_with = "wait")]
     dry_run: bool,
-    /// Show the progress until all events have joined their lanes
+    /// Show the progress until all events are delivered or have failed
     #[arg(long)]
     wait: bool,
-    /// Cancel the running replay instead
+    /// Cancel the running replay instead, and withdraw its copies that wait
     #[arg(long, conflicts_with_all = ["Selection", "dry_run", "wait"])]
     cancel: bool,
 }
@@ -114,13 +118,21 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
 
 /// The state of a replay in a few words.
 pub fn describe(replay: &Record) -> String {
-    let (resent, matched) = (replay.value("resent"), replay.value("matched"));
+    let matched = replay.value("matched");
     match replay.text("state").as_str() {
         "" if replay.value("partial") == true => {
             format!("about {matched} to resend (dry run; a partial count, so shorten the period for an exact one)")
         }
         "" => format!("{matched} to resend (dry run)"),
-        state => format!("{state}, {resent} of {matched} resent"),
+        state => {
+            let mut text = format!("{state}, {} of {matched} delivered", replay.value("delivered"));
+            for (field, name) in OTHER_COUNTS {
+                if let Some(count @ 1..) = replay.value(field).as_u64() {
+                    text = format!("{text}, {count} {name}");
+                }
+            }
+            text
+        }
     }
 }
 

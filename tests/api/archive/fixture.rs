@@ -22,8 +22,7 @@ use recadero_core::store::history::EventState;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::replays::SoleOwner;
-use crate::service::{PARTITIONS, Service, StoreKind, lane};
+use crate::service::{PARTITIONS, Service, SoleOwner, StoreKind, lane};
 use crate::storage::{self, Gate};
 
 pub const EVENTS: &str = "/v1/workspaces/acme/events";
@@ -181,6 +180,14 @@ impl Archived {
         tokio::time::pause();
         let _ = tokio::time::timeout(span, self.archive.run(Some(&SoleOwner), &CancellationToken::new())).await;
         tokio::time::resume();
+    }
+
+    /// Does something while replays are driven.
+    pub async fn while_replaying<T>(&self, action: impl Future<Output = T>) -> T {
+        tokio::select! {
+            () = self.drive_replays(Some(self.archive.clone())) => unreachable!("it runs for ever"),
+            result = action => result,
+        }
     }
 
     /// Lets it merge and delete the files that are due.

@@ -127,7 +127,7 @@ async fn right_after_a_burst_the_body_is_there_and_a_replay_is_counted_and_shown
     let list = location(&browser.send(&page, &replay, &[since, ("confirmed", "1")]).await).to_owned();
     for path in [list, format!("{replay}/progress")] {
         let page = browser.get(&path).await.text;
-        assert!(page.contains("Resending events: 0 of 120 queued") && !page.contains("No dropped events"), "{page}");
+        assert!(page.contains("Resending events: 0 of 120 delivered") && !page.contains("No dropped events"), "{page}");
     }
 }
 

@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use recadero_archive::Owner;
-use recadero_core::ids::{LaneId, Partition};
 use recadero_core::settings::policy::Limits;
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 
 use super::fixture::{Archived, DAY, EVENTS, HOUR, names};
-use crate::service::StoreKind;
+use crate::service::{Service, StoreKind};
 
 promises! {
     a_day_is_resent_once_in_order_and_leaves_room_for_new_events,
@@ -17,16 +14,7 @@ promises! {
     filters_apply_and_what_waits_or_is_erased_is_left_out,
     an_endpoint_gets_what_it_has_missed_once_and_in_order,
     missed_events_are_those_that_fit_today_and_are_kept,
-}
-
-pub struct SoleOwner;
-
-impl Owner for SoleOwner {
-    fn owns(&self, _: Partition) -> bool {
-        true
-    }
-
-    fn notify_ready(&self, _: Vec<LaneId>) {}
+    missed_events_whose_copies_were_withdrawn_are_missed_again,
 }
 
 /// Runs a replay to its end, and delivers its events. The work is cut off again and again, wherever it stands.
@@ -39,8 +27,7 @@ pub async fn run(it: &Archived, endpoint: &str, request: Value, backlog_max: usi
     assert_eq!(started.body["state"], "running", "{started:?}");
     let mut delivered = Vec::new();
     for round in 1..400 {
-        let never = CancellationToken::new();
-        let _ = tokio::time::timeout(Duration::from_millis(3 * round), it.archive.run(Some(&SoleOwner), &never)).await;
+        it.while_replaying(tokio::time::sleep(Duration::from_millis(3 * round))).await;
         let is_done = it.get(&format!("{endpoint}/replay")).await.body["state"] == "done";
         let waiting = it.deliver_all(endpoint).await;
         assert!(waiting.len() <= backlog_max, "{} events waited", waiting.len());
@@ -54,22 +41,28 @@ pub async fn run(it: &Archived, endpoint: &str, request: Value, backlog_max: usi
 
 /// Delivers the events of a running replay until it has ended, and returns their number. A large replay waits for that.
 pub async fn deliver_replay(it: &Archived, endpoint: &str) -> usize {
-    let stop = CancellationToken::new();
-    let deliver = async {
+    it.while_replaying(async {
         let mut delivered = 0;
-        while !stop.is_cancelled() {
+        while it.get(&format!("{endpoint}/replay")).await.body["state"] == "running" {
             tokio::time::sleep(Duration::from_millis(20)).await;
-            if it.get(&format!("{endpoint}/replay")).await.body["state"] != "running" {
-                stop.cancel();
-            }
             for _ in 0..it.get(endpoint).await.body["backlog"]["events"].as_u64().unwrap() {
                 it.deliver(endpoint).await;
                 delivered += 1;
             }
         }
         delivered
+    })
+    .await
+}
+
+/// Waits until the last replay of an endpoint has queued so many events.
+pub async fn until_resent(it: &Service, endpoint: &str, events: u64) {
+    let reached = async {
+        while it.get(&format!("{endpoint}/replay")).await.body["resent"].as_u64() < Some(events) {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
     };
-    tokio::join!(it.archive.run(Some(&SoleOwner), &stop), deliver).1
+    tokio::time::timeout(Duration::from_secs(30), reached).await.expect("the replay queues its events");
 }
 
 async fn a_day_is_resent_once_in_order_and_leaves_room_for_new_events(kind: StoreKind) {
@@ -120,14 +113,7 @@ async fn filters_apply_and_what_waits_or_is_erased_is_left_out(kind: StoreKind) 
     it.deliver_new(&endpoint, names("not-archived", 0..1)).await;
     it.append(&endpoint, "waiting").await;
     it.post(&format!("{endpoint}/replay"), r#"{"archive": true, "filter": {"since": "2026-01-01"}}"#).await;
-    let stop = CancellationToken::new();
-    let watch = async {
-        while it.get(&format!("{endpoint}/replay")).await.body["state"] != "done" {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-        stop.cancel();
-    };
-    tokio::join!(it.archive.run(Some(&SoleOwner), &stop), watch);
+    it.while_replaying(until_resent(&it, &endpoint, 4)).await;
     let sent: Vec<_> = it.deliver_all(&endpoint).await.into_iter().map(|(id, _)| id).collect();
     assert_eq!(sent, ["waiting", "e-0", "e-2", "refused", "not-archived-0"]);
 }
@@ -198,4 +184,26 @@ async fn missed_events_are_those_that_fit_today_and_are_kept(kind: StoreKind) {
         let refused = it.post(&path, &request.to_string()).await;
         assert!(refused.problem().starts_with(&format!("422 invalid_body {field}: ")), "{refused:?}");
     }
+}
+
+async fn missed_events_whose_copies_were_withdrawn_are_missed_again(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let first = it.endpoint().await;
+    it.deliver_new(&first, names("e", 0..9)).await;
+    let endpoint = it.after(DAY).await.endpoint().await;
+    let path = format!("{endpoint}/replay");
+    it.post(&path, &missed(false).to_string()).await;
+    it.while_replaying(until_resent(&it, &endpoint, 3)).await;
+    it.deliver(&endpoint).await;
+    it.post(&format!("{path}/cancel"), "").await;
+    let shown = it.get(&endpoint).await.body;
+    assert_eq!([&shown["backlog"]["events"], &shown["dropped"]["events"]], [0, 0]);
+
+    it.pass(HOUR);
+    assert_eq!(it.post(&path, &missed(true).to_string()).await.body["matched"], 8);
+    let rest = Vec::from_iter(names("e", 1..9).into_iter().map(|id| (id, Some(0))));
+    assert_eq!(run(&it, &endpoint, missed(false), 9).await, rest);
+    it.pass(HOUR);
+    assert_eq!(it.post(&path, &missed(true).to_string()).await.body["matched"], 0);
+    assert_eq!(replay(&it, &endpoint, json!({"since": "2026-01-01"}), 9).await.len(), 9, "each is routed once");
 }

@@ -61,12 +61,9 @@ async fn counts_lists_and_states_include_the_events_in_the_archive(kind: StoreKi
 
 async fn a_single_resend_is_refused_and_the_pages_say_so_beforehand(kind: StoreKind) {
     let (it, endpoint) = spilled(kind).await;
-    for (path, body) in [
-        ("dropped/old/resend", ""),
-        ("events/old/resend", ""),
-        ("recover", r#"{"since": "2020-01-01"}"#),
-        ("replay", r#"{"archive": false, "filter": {}}"#),
-    ] {
+    for (path, body) in
+        [("dropped/old/resend", ""), ("events/old/resend", ""), ("replay", r#"{"archive": false, "filter": {}}"#)]
+    {
         let refused = it.post(&format!("{endpoint}/{path}"), body).await;
         assert!(refused.status == 409 && refused.text.contains("waits in the archive"), "{refused:?}");
     }
@@ -74,6 +71,8 @@ async fn a_single_resend_is_refused_and_the_pages_say_so_beforehand(kind: StoreK
         let text = page(&it, &format!("{endpoint}/{path}")).await;
         assert!(text.contains("when it has caught up") && !text.contains("/old/resend"), "{text}");
     }
+    assert_eq!(it.post(&format!("{endpoint}/recover"), r#"{"since": "2020-01-01"}"#).await.body["resent"], 1);
+    assert_eq!(it.get(&format!("{endpoint}/replay")).await.body["waiting"], 1, "its replay waits");
     assert_eq!(it.get(&endpoint).await.body["dropped"]["events"], 1);
 }
 

@@ -1,18 +1,16 @@
 //! Lists, single events and replays agree on what became of an event (contract, *State of an event*).
 
 use recadero_core::store::short_forms::ShortForms;
-use std::time::Duration;
 
 use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::process::clock::millis;
 use recadero_core::settings::policy::Limits;
 use recadero_core::store::lease::{Claim, ClaimRequest, Token};
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 
 use super::FAILED;
 use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, names};
-use super::replays::{SoleOwner, deliver_replay, missed, run};
+use super::replays::{deliver_replay, missed, run, until_resent};
 use crate::console::Browser;
 use crate::service::{StoreKind, lane};
 
@@ -62,17 +60,10 @@ async fn discard(it: &Archived, endpoint: &str) {
     assert_eq!(it.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await.status, 200);
 }
 
-/// Runs a replay to its end, and leaves its events waiting.
+/// Lets a small replay queue its events, and leaves them waiting.
 async fn queue(it: &Archived, endpoint: &str, request: Value) {
-    it.post(&format!("{endpoint}/replay"), &request.to_string()).await;
-    let stop = CancellationToken::new();
-    let watch = async {
-        while it.get(&format!("{endpoint}/replay")).await.body["state"] != "done" {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-        stop.cancel();
-    };
-    tokio::join!(it.archive.run(Some(&SoleOwner), &stop), watch);
+    let started = it.post(&format!("{endpoint}/replay"), &request.to_string()).await.body;
+    it.while_replaying(until_resent(it, endpoint, started["matched"].as_u64().unwrap())).await;
 }
 
 /// Delivers the waiting events, and returns their bodies.
@@ -199,8 +190,9 @@ async fn events_with_the_same_id_are_each_replayed_with_their_own_payload(kind: 
     assert_eq!(count(&it, &endpoint, missed(true)).await, 2);
     queue(&it, &endpoint, json!({"archive": true, "missed": true, "filter": first_day})).await;
     assert_eq!(listed().await, ["waiting", "delivered", "not routed"]);
+    assert_eq!(bodies(&it, &endpoint).await, ["[1]"]);
     queue(it.after(SECOND).await, &endpoint, missed(false)).await;
-    assert_eq!(bodies(&it, &endpoint).await, ["[1]", "[3]"]);
+    assert_eq!(bodies(&it, &endpoint).await, ["[3]"]);
     assert_eq!(listed().await, ["delivered"; 3]);
     queue(it.after(SECOND).await, &endpoint, json!({"archive": true, "filter": {"since": "2026-01-01"}})).await;
     assert_eq!(bodies(&it, &endpoint).await, ["[2]", "[1]", "[3]"]);
@@ -313,7 +305,7 @@ async fn copies_that_format_6_has_not_recorded_are_found_by_their_attempts() {
     let recover = async |it: &Archived, endpoint: &str| {
         assert!(as_in_format_6(it) > 0, "the drops are in the journal");
         let recovered = it.after(HOUR).await.post(&format!("{endpoint}/recover"), r#"{"since": "2026-01-01"}"#).await;
-        assert_eq!(it.deliver_all(endpoint).await.len(), 500, "{recovered:?}");
+        assert_eq!(deliver_replay(it, endpoint).await, 500, "{recovered:?}");
         assert!(as_in_format_6(it) > 0, "the copies are in the journal");
     };
     assert_a_page_shows_recovered_events(&mut it, 2, recover).await;

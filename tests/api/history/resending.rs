@@ -40,6 +40,22 @@ async fn deliver_all(service: &Service, path: &str) -> Vec<String> {
     ids
 }
 
+/// Delivers the events of the running replay until it has ended, and returns their ids.
+async fn deliver_replay(service: &Service, path: &str) -> Vec<String> {
+    let deliver = async {
+        let mut ids = Vec::new();
+        while service.get(&format!("{path}/replay")).await.body["state"] == "running" {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+            ids.extend(deliver_all(service, path).await);
+        }
+        ids
+    };
+    tokio::select! {
+        () = service.drive_replays(None) => unreachable!("it runs for ever"),
+        ids = deliver => ids,
+    }
+}
+
 async fn an_event_has_its_payload_headers_as_sent_and_attempts(kind: StoreKind) {
     let service = Service::start(kind).await;
     let body = r#"{"url":"https://r.example/","events":["*"],"headers":{"X-Api-Key":"s3cret"}}"#;
@@ -218,10 +234,16 @@ async fn dropped_events_of_a_time_span_are_resent_in_their_old_order(kind: Store
     let at = |seconds: u64| format!("2026-01-01T00:00:{seconds:02}Z");
     assert_eq!(recover(json!({"since": at(11), "until": at(20)})).await.body, json!({"resent": 0}));
     assert_eq!(recover(json!({"since": at(10), "until": at(20)})).await.body, json!({"resent": 1}));
-    assert_eq!(deliver_all(&service, &path).await, ["late-1"]);
+    assert_eq!(deliver_replay(&service, &path).await, ["late-1"]);
     assert_eq!(recover(json!({"since": "2026-01-01T01:00:00+01:00"})).await.body, json!({"resent": 251}));
+    assert_eq!(recover(json!({"since": at(0)})).await.body, json!({"resent": 0}), "it is repeated while it runs");
+    let earlier = recover(json!({"since": "2025-01-01"})).await.problem();
+    assert!(
+        earlier.starts_with("409 conflict a replay of this endpoint is running (0 delivered, 251 waiting"),
+        "{earlier}"
+    );
     let expected: Vec<_> = ids.into_iter().chain(["late-2".to_owned()]).collect();
-    assert_eq!(deliver_all(&service, &path).await, expected);
+    assert_eq!(deliver_replay(&service, &path).await, expected);
     assert_eq!(
         recover(json!({"since": at(0)})).await.body,
         json!({"resent": 0}),
@@ -231,12 +253,7 @@ async fn dropped_events_of_a_time_span_are_resent_in_their_old_order(kind: Store
     service.pass(Duration::from_secs(10));
     assert_eq!(recover(json!({"until": at(30)})).await.body, json!({"resent": 0}), "`since` can be left out");
     assert_eq!(recover(json!({"until": at(40), "since": null})).await.body, json!({"resent": 1}));
-    assert_eq!(deliver_all(&service, &path).await, ["last"]);
-    assert_eq!(
-        service.seen.all().iter().filter(|seen| seen.starts_with("resent")).count(),
-        4,
-        "one step, then two, then one"
-    );
+    assert_eq!(deliver_replay(&service, &path).await, ["last"]);
     for (body, expected) in [
         (json!({}), "422 invalid_body since: is missing; set since, until or both"),
         (json!({"since": null, "until": null}), "422 invalid_body since: is missing; set since, until or both"),

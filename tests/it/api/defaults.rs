@@ -89,7 +89,7 @@ async fn the_command_replays_a_period_from_the_archive_unless_it_is_told_not_to(
     let replay = ["endpoints", "replay", "--workspace", "acme", &endpoint.id, "--since", "1h"];
     assert_eq!(
         command(&service, &[&replay[..], &["--wait"]].concat()).await.lines().last(),
-        Some("done, 200 of 200 resent")
+        Some("done, 200 of 200 delivered")
     );
     expect(&service, &endpoint, &receiver, (0..200).chain(0..200)).await;
     let output = command(&service, &[&replay[..], &["--archive=false", "--dry-run"]].concat()).await;

@@ -77,11 +77,11 @@ async fn endpoints_are_listed_shown_disabled_enabled_and_replayed() {
     let of_period = replay("--since 1h --type order.paid --dry-run").await;
     assert_eq!(of_period, "1 to resend (dry run)\n");
     assert_eq!(replay("--until 1h --dry-run").await, "0 to resend (dry run)\n");
-    assert!(replay("--wait").await.ends_with("done, 1 of 1 resent\n"));
+    assert!(replay("--wait").await.ends_with("done, 1 of 1 delivered\n"));
     assert_eq!(receiver.wait_for(4, TIMEOUT).await[3].header("x-webhook-resend"), Some("true"));
-    assert_eq!(replay("--cancel").await, "done, 1 of 1 resent\n");
+    assert_eq!(replay("--cancel").await, "done, 1 of 1 delivered\n");
     until_endpoints(&dev, "a%7Cb%2Bc", |endpoint| endpoint["backlog"]["events"] == 0).await;
-    assert!(replay("--wait").await.ends_with("done, 1 of 1 resent\n"), "a copy does not count as another event");
+    assert!(replay("--wait").await.ends_with("done, 1 of 1 delivered\n"), "a copy does not count as another event");
     printed(&dev, &format!("endpoints disable {at}")).await;
     assert!(replay("--since 1h").await.contains("waits until it is enabled"));
     assert!(printed(&dev, "endpoints list --workspace mistyped").await.contains("never set up"));
@@ -269,5 +269,5 @@ async fn a_replay_says_what_to_type_if_the_archive_has_more() {
         advice.contains("the archive has more of these events (1); to send all, leave out --archive=false"),
         "{advice}"
     );
-    assert!(printed(&dev, &line).await.contains("done, 1 of 1 resent"));
+    assert!(printed(&dev, &line).await.contains("done, 1 of 1 delivered"));
 }

@@ -7,13 +7,16 @@ use std::time::Duration;
 use object_store::memory::InMemory;
 use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::Config;
-use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
 use recadero_core::store::{AdminStore, QueryStore, ReplayStore};
+use recadero_delivery::replays::Replays;
+use tokio_util::sync::CancellationToken;
 
-use super::archive::on_virtual_time::{start, with_archive};
-use crate::in_process_service::{InProcessService, Reply, advance, event_ids};
+use super::archive::on_virtual_time::{SoleOwner, start, with_archive};
+use crate::in_process_service::{InProcessService, PARTITIONS, Reply, advance, event_ids};
 use crate::store::contract::replays::new_replay;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -44,9 +47,20 @@ impl Customer {
 
     async fn with(policy: Policy, source: Source, events: u64, lanes: u16, request_time: Duration) -> Self {
         let policy = Policy { gentle_enable: false, ..policy };
+        let limits = policy.limits.clone();
         let service = InProcessService::new(policy, move |_| Reply::Status(200, request_time));
         if source == Source::Archive {
-            start(&service, Arc::new(InMemory::new()), false);
+            // The service's own driver has no archive.
+            let replays = Replays {
+                store: Arc::new(service.store.clone()),
+                archive: Some(start(&service, Arc::new(InMemory::new()), false)),
+                owner: Arc::new(SoleOwner),
+                partitions: PARTITIONS,
+                limits,
+                clock: service.clock.clone(),
+                telemetry: Telemetry::default(),
+            };
+            tokio::spawn(replays.run(CancellationToken::new()));
         }
         let workspace = service.create_workspace("w").await;
         let endpoint = service.create_endpoint(&workspace, "a", lanes).await;
@@ -64,7 +78,13 @@ impl Customer {
         let now_ms = self.service.clock.unix_ms();
         let archive = self.source == Source::Archive;
         let filter = ReplayFilter { archive, since_ms: Some(0), until_ms: Some(now_ms), ..ReplayFilter::default() };
-        let replay = Replay { filter, matched: self.events, until: self.events, created_ms: now_ms, ..new_replay(1) };
+        let mut replay =
+            Replay { filter, matched: self.events, until: self.events, created_ms: now_ms, ..new_replay(1) };
+        if !archive {
+            let mut copies = self.service.store.stored_copies(&self.workspace, &self.endpoint, 0, 500).await.unwrap();
+            copies.retain(|copy| copy.event.seq <= self.events);
+            (replay.selection, _) = Selection::of(&replay.filter, &copies, &[]);
+        }
         assert!(self.service.store.put_replay(&self.workspace, &self.endpoint, &replay).await.unwrap());
     }
 
@@ -164,7 +184,7 @@ async fn a_replay_fills_batches() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cancelled_replay_stops_within_seconds() {
+async fn a_deliverer_withdraws_the_copies_of_a_cancelled_replay() {
     for source in SOURCES {
         let customer = Customer::new(source, 1_500, 1).await;
         customer.start_replay().await;
@@ -175,7 +195,12 @@ async fn a_cancelled_replay_stops_within_seconds() {
         let before = customer.copies().len();
         advance(200 * SECOND).await;
         let followed = customer.copies().len() - before;
-        assert!(before > 200 && followed <= 50, "{source:?}: {followed} copies have followed {before}");
+        assert!(before > 200 && followed <= 10, "{source:?}: {followed} copies have followed {before}");
+        let counts = customer.replay().await.counts();
+        let sent = customer.copies().len() as u64;
+        assert_eq!((counts.delivered, counts.waiting, counts.unsent), (sent, 0, 1_500 - sent), "{source:?}");
+        let endpoint = customer.service.store.endpoint(&customer.workspace, &customer.endpoint).await.unwrap().unwrap();
+        assert_eq!((endpoint.dropped.events, endpoint.is_replaying), (1_500 - sent, false), "{source:?}");
         customer.service.stop();
     }
 }
@@ -211,13 +236,17 @@ async fn a_replay_pauses_while_more_than_a_thousand_events_wait() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replay_of_200_events_is_added_at_once() {
+async fn a_small_replay_to_a_slow_receiver_holds_up_live_events_for_seconds() {
     for source in SOURCES {
-        let customer = Customer::new(source, 200, 1).await;
+        let policy = if source == Source::Archive { with_archive() } else { Policy::default() };
+        let customer = Customer::with(policy, source, 150, 1, SECOND).await;
         customer.start_replay().await;
-        advance(3 * SECOND).await;
+        let published = customer.publish_live(20, 5 * SECOND).await;
+        customer.finish().await;
+        let wait = customer.longest_wait(&published);
+        assert!(wait < 10 * SECOND, "{source:?}: {wait:?}");
         let replay = customer.replay().await;
-        assert_eq!((replay.state, replay.resent), (ReplayState::Done, 200), "{source:?}");
+        assert_eq!((replay.state, replay.counts().delivered), (ReplayState::Done, 150), "{source:?}");
         customer.service.stop();
     }
 }

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::replays::{Counts, Replay, ReplayFilter, ReplayState};
+use recadero_core::store::restore::RestoreRequest;
 use recadero_core::store::seek::Seek;
-use recadero_core::store::{QueryStore, ReplayStore};
+use recadero_core::store::{AdminStore, QueryStore, ReplayStore};
 
 use crate::in_process_service::{InProcessService, Reply, advance, event_ids};
 
@@ -24,6 +25,7 @@ fn replay_of_all() -> Replay {
         resent: 0,
         gaps: Vec::new(),
         selection: Default::default(),
+        progress: Default::default(),
         after: 0,
         until: 20,
     }
@@ -88,4 +90,30 @@ async fn a_replay_of_both_sources_sends_the_older_events_and_leaves_the_others_t
     let replay = service.store.replay(&workspace, &endpoint).await.unwrap().unwrap();
     assert_eq!((replay.state, replay.resent, replay.after), (ReplayState::Running, 1, 0));
     assert_eq!(replay.filter, ReplayFilter { archive: true, since_ms, ..ReplayFilter::default() });
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_copies_that_enable_restores_count_as_delivered() {
+    let (service, workspace, endpoint) = service_with_outage().await;
+    service.store.disable(&workspace, &endpoint).await.unwrap();
+    for number in 0..50 {
+        service.publish(&workspace, &format!("old-{number}"), 1).await;
+    }
+    advance(MINUTE).await;
+    service.store.enable_fully(&workspace, &endpoint, true).await.unwrap();
+    let replay = Replay { matched: 50, until: 50, ..replay_of_all() };
+    assert!(service.store.put_replay(&workspace, &endpoint, &replay).await.unwrap());
+    let counts = async || service.store.replay(&workspace, &endpoint).await.unwrap().unwrap().counts();
+    advance(10 * MINUTE).await;
+    assert!(service.store.endpoint(&workspace, &endpoint).await.unwrap().unwrap().disabled.is_some());
+    let Counts { delivered: 0, failed: failed @ 1.., waiting, .. } = counts().await else {
+        panic!("{:?}", counts().await)
+    };
+    assert_eq!(failed + waiting, 50);
+
+    let request = RestoreRequest { below: None, limit: 100, only_counts: false };
+    assert_eq!(service.store.restore(&workspace, &endpoint, request).await.unwrap().restored, failed);
+    service.store.enable_fully(&workspace, &endpoint, false).await.unwrap();
+    advance(10 * MINUTE).await;
+    assert_eq!(counts().await, Counts { delivered: 50, ..Counts::default() });
 }

@@ -110,7 +110,9 @@ async fn no_way_to_send_again_brings_a_recalled_event_back_until_the_recall_is_u
     // A copy has the time of its resend, which is after the period.
     for endpoint in &endpoints {
         it.service.call_endpoint(endpoint, "POST", "/recover", json!({"since": "2020-01-01"})).await;
-        it.service.until_idle(endpoint).await;
+        let is_done =
+            async || it.service.call_endpoint(endpoint, "GET", "/replay", Value::Null).await["state"] == "done";
+        until("the replay is done", TIMEOUT, is_done).await;
     }
     assert_eq!((received(&receiver, endpoint), received(&receiver, other).len()), (named("good", 0..2), 4));
     let event = it.service.call_endpoint(endpoint, "GET", "/events/wrong-0", Value::Null).await;

@@ -32,6 +32,7 @@ mod incidents;
 mod journal;
 mod lua_bugs;
 mod profile;
+mod replays;
 mod slow_time;
 mod spill;
 
@@ -249,6 +250,10 @@ const INCIDENT_RESULTS: &[&str] = &[
     "BacklogAge",
 ];
 
+/// The same for a run with replays.
+const REPLAY_RESULTS: &[&str] =
+    &["stepped None", "stepped Some(", "queued: [QueuedCopy", "withdrawn Ok(0)", "withdrawn Ok(3)"];
+
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).unwrap_or_default();
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
@@ -374,6 +379,14 @@ async fn the_stores_agree_on_spilled_backlogs() {
 async fn the_stores_agree_on_incidents() {
     for seed in Profile::Incidents.seeds().take(2) {
         assert_stores_agree(Run::new(Profile::Incidents, seed, OPS / 2), INCIDENT_RESULTS).await;
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_replays() {
+    for seed in Profile::Replays.seeds().take(2) {
+        assert_stores_agree(Run::new(Profile::Replays, seed, OPS / 2), REPLAY_RESULTS).await;
     }
 }
 

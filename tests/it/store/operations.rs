@@ -110,7 +110,6 @@ async fn every_store_operation_is_reported() {
     store.unblock(&lane("ep_a"), &ev("6"), Unblock::Retry).await.expect("unblock");
     store.stats(&workspace, &endpoint).await.expect("stats");
     store.dropped(&workspace, &endpoint, Seek::First, 10).await.expect("dropped");
-    store.dropped_span(&workspace, &endpoint, 0..u64::MAX / 2, None, 10).await.expect("dropped_span");
     store.payload(&workspace, &endpoint, &ev("6")).await.expect("payload");
     store.kept_payloads(&workspace, &endpoint, 10).await.expect("kept_payloads");
     store.resendable(&workspace, &endpoint, 0, 10).await.expect("resendable");

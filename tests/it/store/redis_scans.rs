@@ -129,7 +129,7 @@ async fn a_discard_outlives_its_process_and_none_of_its_events_is_sent() {
     assert!(fixture.endpoint("ep_a").await.disabled.is_some());
     let_maintenance_finish(&fixture).await;
     assert_eq!(fixture.deliver_all().await, ["new"]);
-    let listed = fixture.store.dropped_span(&ws("w"), &ep("ep_a"), 0..u64::MAX, None, 500).await.unwrap().events;
+    let listed = Vec::from_iter(fixture.dropped("ep_a").await.into_iter().map(|dropped| dropped.event.id));
     assert_eq!(listed, (EVENTS - LISTED + 1..=EVENTS).map(|seq| ev(&format!("e{seq}"))).collect::<Vec<_>>());
     assert_eq!(fixture.partition_stats().await.backlog_events, 0);
     fixture.advance(MINUTE);

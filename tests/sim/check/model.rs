@@ -396,6 +396,7 @@ impl Model {
             | TraceEvent::DeliveriesResumed
             | TraceEvent::EventsRecalled { .. }
             | TraceEvent::ReplayStarted { .. }
+            | TraceEvent::CopyWithdrawn { .. }
             | TraceEvent::RequestAccepted { .. }
             | TraceEvent::RequestFailed { .. } => {}
         }

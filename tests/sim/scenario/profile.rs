@@ -32,10 +32,12 @@ pub enum Profile {
     /// An operator pauses deliveries and recalls events. Only this is checked for
     /// [`Incidents`](crate::check::Invariant::Incidents), and for nothing else.
     Incidents,
+    /// Owners start and stop replays. Only this is checked for [`Replays`](crate::check::Invariant::Replays), and for nothing else.
+    Replays,
 }
 
 impl Profile {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Plain,
         Self::Batches,
         Self::Timeouts,
@@ -47,6 +49,7 @@ impl Profile {
         Self::Moves,
         Self::Spill,
         Self::Incidents,
+        Self::Replays,
     ];
 
     /// Seeds that have this profile if they are recorded without one.
@@ -62,6 +65,7 @@ impl Profile {
             Self::Moves => 850_000_000..850_016_000,
             Self::Spill => 900_000_000..900_016_000,
             Self::Incidents => 950_000_000..950_016_000,
+            Self::Replays => 960_000_000..960_016_000,
             Self::Neighbours => 1_000_000_000..2_000_000_000,
         }
     }

@@ -11,7 +11,7 @@ use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::records::{Endpoint, ResendFrom};
-use recadero_core::store::replays::ResendableEvent;
+use recadero_core::store::replays::{Replay, ReplayFilter, ResendableEvent};
 pub use recadero_history::DroppedFilter;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
@@ -21,16 +21,11 @@ use crate::document::schemas;
 use crate::history::attempts::time_span;
 use crate::history::events::Resent;
 use crate::request::body::Body;
+use crate::request::idempotency::IdempotencyKey;
 use crate::request::page::{Page, PageParams, Params, TimeSpanParams};
 use crate::request::path::{EndpointPath, EventPath};
 use crate::request::time;
 use crate::{Code, Problem, Service, UrlAccess, audit};
-
-/// The number of dropped events that are resent in one step of a recovery.
-const STEP_EVENTS: usize = 200;
-
-/// How far the store's clock may be ahead of the local one.
-const CLOCK_SKEW_MS: u64 = 5_000;
 
 /// An event that was dropped.
 #[derive(Serialize, ToSchema)]
@@ -161,8 +156,10 @@ pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Resul
 
 /// Recover dropped events
 ///
-/// Resends all events that were dropped in a time span, in their original order. They are added to the ends of their
-/// lanes. If a request is interrupted, repeat it to resend the remaining events.
+/// Resends all events that were dropped in a time span, in their original order, and returns their number. This starts a
+/// replay, which adds them to the ends of their lanes a few at a time. You can follow and cancel it like any other.
+///
+/// It is safe to repeat the request. While its replay runs, the number is then 0.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/recover",
@@ -172,7 +169,7 @@ pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Resul
     request_body = Recover,
     responses(
         (status = 200, body = Resent),
-        (status = 409, description = "`conflict`: a part of the endpoint's backlog waits in the archive",
+        (status = 409, description = "`conflict`: another replay is running",
             body = crate::problem::Body, content_type = "application/problem+json"),
     ),
 )]
@@ -208,47 +205,23 @@ impl Service {
         Ok(self.history(workspace).dropped(endpoint, filter, after, limit).await?)
     }
 
-    /// Resends all events that were dropped in a span of Unix milliseconds, in their original order. Returns their
-    /// number.
-    pub async fn recover(
+    /// Starts a replay of the events that were dropped in a span of Unix milliseconds. Returns their number.
+    async fn recover(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         span_ms: Range<u64>,
     ) -> Result<u64, Problem> {
-        // Events that are dropped again during the recovery are not in the span. Otherwise it might never end.
-        let span_ms = span_ms.start..span_ms.end.min(self.now_ms() + CLOCK_SKEW_MS);
-        let (mut resent, mut after) = (0, None);
-        loop {
-            let step = self.store.dropped_span(workspace, endpoint, span_ms.clone(), after, STEP_EVENTS).await?;
-            resent += self.resend_dropped(workspace, endpoint, &step.events).await?;
-            after = step.next;
-            if after.is_none() {
-                return Ok(resent);
-            }
-        }
-    }
-
-    /// Moves dropped events into their lanes, in this order. Returns how many of them were still in the dropped list.
-    pub async fn resend_dropped(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        events: &[EventId],
-    ) -> Result<u64, Problem> {
-        if events.is_empty() {
+        let running = self.find_replay(workspace, endpoint).await?.filter(Replay::has_more_to_queue);
+        let running_span_ms = running.and_then(|replay| replay.filter.dropped_ms);
+        if running_span_ms.is_some_and(|running| running.start <= span_ms.start && span_ms.end <= running.end) {
             return Ok(0);
         }
-        let result = self.store.resend(workspace, endpoint, ResendFrom::Dropped, events).await?;
-        if result.is_spilled {
-            return Err(Problem::resend_must_wait());
+        let filter = ReplayFilter { dropped: Some(true), dropped_ms: Some(span_ms), ..ReplayFilter::default() };
+        if self.history(workspace).plan_from(endpoint, &filter).await?.events == 0 {
+            return Ok(0);
         }
-        let count = result.done.into_iter().filter(|done| *done).count() as u64;
-        if count > 0 {
-            let event_id = events.first().filter(|_| events.len() == 1);
-            self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id });
-        }
-        Ok(count)
+        Ok(self.start_replay(workspace, endpoint, &IdempotencyKey(None), filter).await?.matched)
     }
 
     /// Resends an event, if the workspace's plan includes webhooks. Returns the endpoint, or `None` if the event is not in
@@ -256,10 +229,21 @@ impl Service {
     pub async fn resend_if_dropped(&self, at: &EventPath) -> Result<Option<Endpoint>, Problem> {
         let endpoint = self.entitled_endpoint(UrlAccess::MASKED, &at.workspace, &at.endpoint).await?;
         self.require_not_recalled(&at.workspace, &at.endpoint, &at.event).await?;
-        if self.resend_dropped(&at.workspace, &at.endpoint, std::slice::from_ref(&at.event)).await? == 0 {
+        let events = std::slice::from_ref(&at.event);
+        let result = self.store.resend(&at.workspace, &at.endpoint, ResendFrom::Dropped, events).await?;
+        if result.is_spilled {
+            return Err(Problem::resend_must_wait());
+        }
+        if result.done != [true] {
             audit::describe_void();
             return Ok(None);
         }
+        self.telemetry.emit(&TelemetryEvent::Resent {
+            workspace: &at.workspace,
+            endpoint: &at.endpoint,
+            count: 1,
+            event_id: Some(&at.event),
+        });
         Ok(Some(endpoint))
     }
 }

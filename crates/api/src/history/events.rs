@@ -77,7 +77,7 @@ pub struct EventView {
 /// The number of events that were resent.
 #[derive(Serialize, ToSchema)]
 pub struct Resent {
-    /// The number of events that were added to their lanes again.
+    /// The number of events that are sent again.
     pub resent: u64,
 }
 

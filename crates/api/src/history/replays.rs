@@ -10,7 +10,7 @@ use recadero_core::process::clock::rfc3339;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::records::Endpoint;
-use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, Selection};
+use recadero_core::store::replays::{Counts, Progress, Replay, ReplayFilter, ReplayState, Selection};
 use recadero_history::{FurtherBack, ReplayPlan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -87,7 +87,7 @@ enum EventStateFilter {
 pub struct ReplayView {
     /// The id of the replay. Null for a dry run.
     id: Option<String>,
-    /// `running`, `done` or `cancelled`. Null for a dry run.
+    /// `running` until its last event has left its lane, and then `done`; or `cancelled`. Null for a dry run.
     #[schema(value_type = Option<String>)]
     state: Option<ReplayState>,
     /// Present and true if events come from the archive.
@@ -101,6 +101,18 @@ pub struct ReplayView {
     partial: bool,
     /// The number of events that were added to their lanes so far.
     resent: u64,
+    /// The number of events that the receiver has accepted.
+    delivered: u64,
+    /// The number of events that are in a lane, or still have to be added to one.
+    waiting: u64,
+    /// The number of events that were resent and then dropped.
+    failed: u64,
+    /// The number of events that are not sent: the replay was cancelled, or they were erased, recalled or no longer stored.
+    unsent: u64,
+    /// The number of resent events of which the attempts log has no result. Absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    unknown: Option<u64>,
     /// When the replay was requested. Null for a dry run.
     #[schema(format = DateTime)]
     created_at: Option<String>,
@@ -159,7 +171,13 @@ impl ReplayView {
 
 impl From<Replay> for ReplayView {
     fn from(replay: Replay) -> Self {
+        let Counts { delivered, waiting, failed, unsent, unknown } = replay.counts();
         Self {
+            delivered,
+            waiting,
+            failed,
+            unsent,
+            unknown: (unknown > 0).then_some(unknown),
             id: Some(replay.id),
             state: Some(replay.state),
             archive: replay.filter.archived_part().is_some(),
@@ -184,7 +202,9 @@ impl From<Replay> for ReplayView {
 /// `missed`, the replay sends the events that the endpoint never got, such as the ones from before it was created.
 ///
 /// A replay goes as fast as the endpoint takes events, and keeps about four seconds of its work in the lanes. If new events
-/// leave no room, the replay gets a tenth of the deliveries. A replay of up to 200 events is added at once.
+/// leave no room, the replay gets a tenth of the deliveries. An event whose resent copy still waits gets no second one.
+///
+/// It pauses while the endpoint is not enabled, and while its backlog has 1,000 events, or half of its limit.
 ///
 /// An endpoint has one replay at a time. With an `Idempotency-Key`, a repeated request returns the same replay.
 ///
@@ -192,9 +212,8 @@ impl From<Replay> for ReplayView {
 ///
 /// - The events are selected when the replay starts, and each is sent once. A payload that is deleted before the replay
 ///   reaches it is not sent, so `resent` can be lower than `matched`.
-/// - Delivered events, and dropped ones that expire within an hour, do not wait for room. Neither do the events before
-///   them.
-/// - The replay pauses while more than 1,000 events wait, or while the endpoint is not enabled.
+/// - Delivered events, and dropped ones that expire within an hour, do not wait for room, because they would be deleted.
+///   Neither do the events before them.
 /// - The state `dropped` selects the list of dropped events, including dropped copies of delivered events.
 /// - Of several events that share an id, at most the last dropped and the last delivered one are sent.
 /// - With `"archive": false`, the response has `archive_since` if the archive has more matching events, or cannot count them
@@ -204,8 +223,7 @@ impl From<Replay> for ReplayView {
 ///
 /// - Each event is sent once and with its own payload, even after a crash. Events that still wait, were erased or have
 ///   no payload are left out.
-/// - The replay pauses while the backlog has 1,000 events, or half of its limits. Events that expire within an hour wait
-///   for nothing else.
+/// - Events that expire within an hour do not wait for room.
 /// - `filter.state` and `filter.reason` refer to the state of the event. One that was dropped, resent and delivered is
 ///   not `dropped`. If a gap may hide such a delivery, the event is sent anyway.
 /// - A dry run examines up to 200,000 events, for about two seconds.
@@ -297,7 +315,8 @@ pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Resul
 
 /// Cancel a replay
 ///
-/// No more events are resent. Those that were already added to their lanes stay there.
+/// No more events are resent, and the copies that wait are taken out of their lanes. A dropped or missed event is then dropped or
+/// missed again. An attempt in progress ends, and is not retried.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/replay/cancel",
@@ -308,6 +327,15 @@ pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Resul
 )]
 pub async fn cancel(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Json<ReplayView>, Problem> {
     Ok(Json(service.cancel_replay(&at.workspace, &at.endpoint).await?.into()))
+}
+
+/// The error for a replay that cannot start beside this one.
+fn already_running(running: Option<&Replay>) -> Problem {
+    let Counts { delivered, waiting, failed, .. } = running.map(Replay::counts).unwrap_or_default();
+    let detail = format!(
+        "a replay of this endpoint is running ({delivered} delivered, {waiting} waiting, {failed} failed); cancel it or wait for its end"
+    );
+    Problem::new(Code::Conflict, detail)
 }
 
 impl FilterFields {
@@ -342,7 +370,7 @@ impl Service {
     ) -> Result<Replay, Problem> {
         let mut filter = self.history(workspace).without_recalled(&filter);
         let id = Uuid::new_v4().simple().to_string();
-        let last = self.store.replay(workspace, endpoint).await?;
+        let last = self.replay_to_replace(workspace, endpoint).await?;
         let mut created_ms = self.now_ms();
         let reads_archive = filter.archived_part().is_some();
         if reads_archive {
@@ -376,6 +404,7 @@ impl Service {
                 until,
                 gaps: missing.gaps(),
                 selection,
+                progress: Progress::default(),
             };
             if self.store.put_replay(workspace, endpoint, &replay).await? {
                 return Ok(replay);
@@ -384,26 +413,34 @@ impl Service {
         if let Some(claim) = &claim {
             self.store.get_and_delete(claim).await?;
         }
-        Err(Problem::new(Code::Conflict, "a replay of this endpoint is running; cancel it or wait for its end"))
+        Err(already_running(self.find_replay(workspace, endpoint).await?.as_ref()))
     }
 
-    /// Cancels the running replay of an endpoint. Returns the last one.
+    /// Cancels the running replay of an endpoint, and withdraws its copies. Returns the last one.
     pub async fn cancel_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Replay, Problem> {
+        let mut last = self.last_replay(workspace, endpoint).await?;
         for _ in 0..UPDATE_ATTEMPTS_MAX {
-            let last = self.last_replay(workspace, endpoint).await?;
             if last.state != ReplayState::Running {
                 audit::describe_void();
                 return Ok(last);
             }
-            let cancelled = Replay {
+            let mut cancelled = Replay {
                 version: last.version + 1,
                 state: ReplayState::Cancelled,
                 selection: Selection::default(),
                 ..last
             };
             if self.store.put_replay(workspace, endpoint, &cancelled).await? {
+                // A deliverer does the same, in case this request ends here.
+                self.store.withdraw(workspace, endpoint, &cancelled.progress.queued).await?;
+                cancelled.settle(&*self.store, workspace, endpoint).await?;
+                cancelled.version += 1;
+                self.store.put_replay(workspace, endpoint, &cancelled).await?;
                 return Ok(cancelled);
             }
+            // Counting again would take longer than the next step of a fast replay.
+            let Some(stored) = self.store.replay(workspace, endpoint).await? else { break };
+            last = stored;
         }
         Err(Problem::new(Code::Conflict, "the replay changed at the same time; try again"))
     }
@@ -415,9 +452,30 @@ impl Service {
         replay.ok_or_else(|| Problem::new(Code::NotFound, "this endpoint never had a replay"))
     }
 
-    /// Returns the last replay of an endpoint, if it had one.
+    /// Returns the last replay of an endpoint, if it had one. Its numbers are current, although a deliverer stores them only
+    /// once a second.
     pub async fn find_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Replay>, Problem> {
-        Ok(self.store.replay(workspace, endpoint).await?)
+        let Some(mut replay) = self.store.replay(workspace, endpoint).await? else { return Ok(None) };
+        replay.settle(&*self.store, workspace, endpoint).await?;
+        Ok(Some(replay))
+    }
+
+    /// Returns the last replay. If that has just ended, its end is stored first, because it can count as the resend of swallowed
+    /// events.
+    async fn replay_to_replace(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+    ) -> Result<Option<Replay>, Problem> {
+        let Some(stored) = self.store.replay(workspace, endpoint).await? else { return Ok(None) };
+        let mut settled = Replay { version: stored.version + 1, ..stored.clone() };
+        settled.settle(&*self.store, workspace, endpoint).await?;
+        if settled.state == stored.state {
+            return Ok(Some(stored));
+        }
+        // If a deliverer was faster, it has stored the same version.
+        self.store.put_replay(workspace, endpoint, &settled).await?;
+        Ok(Some(settled))
     }
 
     /// Plans a replay from the sources that have its events. Fails if the archive may have more, and cannot be read.

@@ -31,7 +31,8 @@ pub async fn count(view: View<'_>, endpoint: &EndpointId, filter: &ReplayFilter)
             batch.has_more
         } else {
             let selected = select(&view, endpoint, filter, after, EVENTS_AT_ONCE).await?;
-            events += selected.entries.iter().filter(|queued| view.privacy.keeps_payload(queued.at_ms)).count() as u64;
+            events +=
+                selected.entries.iter().filter(|(queued, _)| view.privacy.keeps_payload(queued.at_ms)).count() as u64;
             examined += selected.examined;
             after = selected.examined_until;
             selected.has_more

@@ -1,19 +1,23 @@
 //! Finds the events that an endpoint wants today, and that were not routed to it.
 //!
-//! The store records each event that such a replay appends as routed to the endpoint, so the next one leaves it out.
+//! The store records each event that such a replay appends as routed to the endpoint, so the next one leaves it out. An
+//! event whose copy was withdrawn by a stop, or discarded, is missed again. It keeps its number, and gets a further copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use recadero_core::events::event::Event;
 use recadero_core::ids::{EndpointId, EventId};
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::routing::route::RoutingTable;
+use recadero_core::store::history::EventState;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::replays::ReplayFilter;
 
-use super::Batch;
+use super::{Batch, Found};
 use crate::entries::{Key, position_of};
 use crate::error::Result;
 use crate::event_log::late_recipients;
+use crate::states::{Queued, last_known_states};
 use crate::table::{Direction, Entry};
 use crate::view::{Lookup, View, Walk, Wanted, in_batches};
 
@@ -69,23 +73,48 @@ pub async fn select(
         batch.after = examined.position;
         batch.has_more = fitting.len() as u64 >= events_max || walk.is_spent();
     }
-    let routed = routed_positions(view, endpoint, &fitting, requested_ms).await?;
+    let routed = routed(view, endpoint, &fitting, requested_ms).await?;
+    let withdrawn = withdrawn_numbers(view, routed.by_replays).await?;
     for (position, event) in fitting {
-        if !routed.contains(&position) {
-            batch.events.push((QueuedEvent { original_seq: Some(0), ..event }, position));
-        }
+        let event = match withdrawn.get(&position) {
+            Some(&seq) => QueuedEvent { original_seq: Some(seq), resend: true, ..event },
+            None if routed.positions.contains(&position) => continue,
+            None => QueuedEvent { original_seq: Some(0), ..event },
+        };
+        batch.events.push(Found { event, dropped: None, after: position });
     }
     Ok((batch, walk.examined))
 }
 
-/// The positions of those events that the endpoint got, when they were published or from an earlier replay.
-async fn routed_positions(
+/// The events that an endpoint got.
+#[derive(Default)]
+struct Routed {
+    positions: BTreeSet<u64>,
+    /// Those that it got from earlier replays, by their positions.
+    by_replays: BTreeMap<u64, Queued>,
+}
+
+/// The numbers of those events whose last copies were withdrawn or discarded, by their positions.
+async fn withdrawn_numbers(view: &View<'_>, by_replays: BTreeMap<u64, Queued>) -> Result<BTreeMap<u64, u64>> {
+    let mut withdrawn = BTreeMap::new();
+    let (positions, queued): (Vec<u64>, Vec<Queued>) = by_replays.into_iter().unzip();
+    let deliveries = last_known_states(view, &queued).await?;
+    for ((position, queued), delivery) in positions.into_iter().zip(queued).zip(deliveries) {
+        if let Some((EventState::Dropped(DropReason::Discarded), _)) = delivery.state {
+            withdrawn.insert(position, queued.seq);
+        }
+    }
+    Ok(withdrawn)
+}
+
+/// Finds those events that the endpoint got, when they were published or from an earlier replay.
+async fn routed(
     view: &View<'_>,
     endpoint: &EndpointId,
     events: &[(u64, QueuedEvent)],
     requested_ms: u64,
-) -> Result<BTreeSet<u64>> {
-    let mut routed = BTreeSet::new();
+) -> Result<Routed> {
+    let mut routed = Routed::default();
     let Some((last_position, _)) = events.last() else { return Ok(routed) };
     let since_ms = events.iter().map(|(_, event)| event.at_ms).fold(u64::MAX, u64::min);
     let until_ms = events.iter().map(|(_, event)| event.at_ms).fold(0, u64::max) + PARTS_SPAN_MS;
@@ -112,14 +141,15 @@ async fn routed_positions(
             let is_own = pointer.received_ms()?.map_or(pointer.at_ms >= event.at_ms, |at_ms| at_ms == event.at_ms);
             let target = Entry { key: pointer.target(), ..pointer.clone() };
             if is_own && target.endpoint() == endpoint.as_str() {
-                routed.insert(*position);
+                routed.positions.insert(*position);
+                routed.by_replays.entry(*position).or_insert_with(|| Queued::of(&target, event.id.clone()));
             }
         }
         let Some(&next) = queued_at.get(&event.id).and_then(|positions| positions.range(position..).next()) else {
             continue;
         };
         if next == *position {
-            routed.insert(next);
+            routed.positions.insert(next);
         } else {
             in_doubt.push((*position, next, Key::id(view.workspace, &event.id, None).range()));
         }
@@ -131,7 +161,7 @@ async fn routed_positions(
     let with_ids = view.look_up(in_batches(lookups)).await?;
     for (position, next, keys) in in_doubt {
         if !with_ids.range(keys).any(|(key, _)| (position + 1..=next).contains(&position_of(key))) {
-            routed.insert(position);
+            routed.positions.insert(position);
         }
     }
     Ok(routed)

@@ -1,4 +1,4 @@
-//! How far the last replay of an endpoint has got. It refreshes while the replay runs.
+//! How far the last replay of an endpoint has got. It refreshes while the replay is active.
 
 use std::sync::Arc;
 
@@ -10,9 +10,10 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::store::replays::{Replay, ReplayState};
+use recadero_core::store::replays::{Counts, Replay, ReplayState};
 
 use crate::layout::page::{Page, show};
+use crate::texts::Text;
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::timestamp::Timestamp;
 
@@ -44,11 +45,13 @@ impl ReplayProgress {
     }
 
     pub fn new(service: &Service, page: &Page, at: &EndpointPath, last: Option<Replay>) -> Self {
-        let is_recent = |replay: &Replay| service.now_ms() < replay.created_ms.saturating_add(RESULT_SHOWN_MS);
+        let is_recent = |replay: &Replay| {
+            service.now_ms() < replay.created_ms.max(replay.progress.last_end_ms).saturating_add(RESULT_SHOWN_MS)
+        };
         Self {
             page: page.clone(),
             path: format!("{}{}", page.base(), endpoint_path(at)),
-            replay: last.filter(|replay| replay.state == ReplayState::Running || is_recent(replay)),
+            replay: last.filter(|replay| replay.is_active() || is_recent(replay)),
             is_in_live_part: false,
         }
     }
@@ -61,6 +64,10 @@ impl ReplayProgress {
         self.replay.as_ref().is_some_and(|replay| replay.state == ReplayState::Running)
     }
 
+    fn is_active(&self) -> bool {
+        self.replay.as_ref().is_some_and(Replay::is_active)
+    }
+
     fn text(&self, replay: &Replay) -> String {
         let texts = &self.page.texts.replay;
         let text = match replay.state {
@@ -68,7 +75,31 @@ impl ReplayProgress {
             ReplayState::Done => texts.done,
             ReplayState::Cancelled => texts.cancelled,
         };
-        text(replay.resent, replay.matched)
+        let counts = replay.counts();
+        text(counts.delivered, counts.total())
+    }
+
+    /// What has become of the other events.
+    fn others(&self, replay: &Replay) -> String {
+        let texts = &self.page.texts.replay;
+        let Counts { waiting, failed, unsent, unknown, .. } = replay.counts();
+        let mut parts = vec![format!("{}: {waiting}", texts.waiting), format!("{}: {failed}", texts.failed)];
+        for (name, count) in [(texts.unsent, unsent), (texts.unknown, unknown)] {
+            if count > 0 {
+                parts.push(format!("{name}: {count}"));
+            }
+        }
+        parts.join(" · ")
+    }
+
+    /// Says why events were not sent.
+    fn unsent_note(&self, replay: &Replay) -> Option<Text> {
+        let texts = &self.page.texts.replay;
+        match replay.state {
+            _ if replay.counts().unsent == 0 => None,
+            ReplayState::Cancelled => Some(texts.unsent_after_stop),
+            ReplayState::Running | ReplayState::Done => Some(texts.unsent_because_gone),
+        }
     }
 
     fn started(&self, replay: &Replay) -> Timestamp {

@@ -13,7 +13,7 @@ use axum::routing::{get, post};
 use recadero_api::endpoints::Depth;
 use recadero_api::request::idempotency::IdempotencyKey;
 use recadero_api::request::path::EndpointPath;
-use recadero_api::{Problem, Service, audit};
+use recadero_api::{Code, Problem, Service, audit};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::report::Report;
 use recadero_core::report::next_step::NextStep;
@@ -25,7 +25,7 @@ use uuid::Uuid;
 use super::replay_progress::ReplayProgress;
 use crate::access::form::FormData;
 use crate::layout::flash::Flash;
-use crate::layout::page::{Breadcrumb, Page, show_as};
+use crate::layout::page::{Breadcrumb, Page, show, show_as};
 use crate::texts::{Text, Texts};
 use crate::webhooks::correction::arrival_check;
 use crate::webhooks::questions::endpoint_path;
@@ -99,6 +99,7 @@ struct NothingToSend {
     page: Page,
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
+    title: Text,
     sentences: Vec<String>,
     /// The page with the button, below the console's path.
     back: String,
@@ -128,18 +129,37 @@ async fn show_question(
     page.require_write()?;
     let form = FormData::from_query(&query.unwrap_or_default());
     let endpoint = service.entitled_endpoint(page.url_access(), &at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    let last_replay = ReplayProgress::find(&service, &page, &at).await?;
+    if last_replay.is_running() {
+        return Ok(show_running(page, &at, &endpoint, last_replay));
+    }
     let (mut selection, plan) = count(&service, &at, &endpoint, &form).await?;
     // The confirmation selects what was counted, even if the archive returns or the format is raised meanwhile.
     selection.is_only_recent |=
         plan.missing.is_interrupted() || plan.missing.has(Cause::NotSearched(Limit::Count)) && !plan.is_estimate();
     selection.excludes_discarded = plan.filter.exclude_discarded;
-    let page = page.in_workspace(&service, &at.workspace).await?;
     let report = service.report(page.url_access(), &at.workspace, &endpoint, Depth::Full).await;
-    let related = Related {
-        last_replay: ReplayProgress::find(&service, &page, &at).await?,
-        alternative: SendAgain::switching_discarded(&page, &at, &form)?,
-    };
+    let related = Related { last_replay, alternative: SendAgain::switching_discarded(&page, &at, &form)? };
     Ok(ask(page, &at, (&endpoint, &report), &selection, &plan, form.get("list"), related))
+}
+
+/// Shows the replay that runs, in place of the question.
+fn show_running(page: Page, at: &EndpointPath, endpoint: &Endpoint, last_replay: ReplayProgress) -> Response {
+    let texts = page.texts;
+    let breadcrumbs = page.breadcrumbs(vec![
+        Breadcrumb { name: WebhookName::of(endpoint).text(), path: Some(endpoint_path(at)) },
+        Breadcrumb::current(texts.replay.title),
+    ]);
+    show(&NothingToSend {
+        page,
+        breadcrumbs,
+        texts,
+        title: texts.replay.already_running,
+        sentences: vec![texts.replay.one_at_a_time.to_owned()],
+        back: endpoint_path(at),
+        related: Related { last_replay, alternative: None },
+    })
 }
 
 /// Finds the events that a form selects.
@@ -176,9 +196,12 @@ async fn replay(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    if form.get("confirmed").is_empty() {
+    let to_question = || {
         audit::describe_void();
-        return Ok(page.context.redirect(&format!("{}/replay?{}", endpoint_path(&at), form.to_query())));
+        page.context.redirect(&format!("{}/replay?{}", endpoint_path(&at), form.to_query()))
+    };
+    if form.get("confirmed").is_empty() {
+        return Ok(to_question());
     }
     let endpoint = service.entitled_endpoint(page.url_access(), &at.workspace, &at.endpoint).await?;
     let (_, plan) = count(&service, &at, &endpoint, &form).await?;
@@ -187,7 +210,11 @@ async fn replay(
     // With the key, a form that is sent twice only starts one replay.
     let key = Uuid::parse_str(form.get("key")).unwrap_or_else(|_| Uuid::new_v4());
     let key = IdempotencyKey(Some(key.to_string()));
-    let replay = service.start_replay(&at.workspace, &at.endpoint, &key, plan.filter.clone()).await?;
+    let replay = match service.start_replay(&at.workspace, &at.endpoint, &key, plan.filter.clone()).await {
+        // That page shows the replay that runs, or the one that this form has started earlier.
+        Err(problem) if problem.code() == Code::Conflict => return Ok(to_question()),
+        result => result?,
+    };
     let texts = &page.texts.replay;
     let started = if plan.is_estimate() { texts.started_uncounted.to_owned() } else { (texts.started)(replay.matched) };
     let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
@@ -232,7 +259,8 @@ fn ask(
         }
         sentences.extend(warning);
         breadcrumbs.push(Breadcrumb::current(texts.replay.title));
-        let nothing = NothingToSend { page, breadcrumbs, texts, sentences, back, related };
+        let nothing =
+            NothingToSend { page, breadcrumbs, texts, title: texts.replay.no_matches, sentences, back, related };
         return show_as(StatusCode::UNPROCESSABLE_ENTITY, &nothing);
     }
     sentences.push(texts.replay.order.to_owned());

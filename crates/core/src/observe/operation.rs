@@ -34,8 +34,6 @@ names! {
         Disable = "disable",
         /// Read an endpoint's dropped list.
         Dropped = "dropped",
-        /// Find the events that were dropped in a period.
-        DroppedSpan = "dropped_span",
         /// Find lanes that are due.
         Due = "due",
         /// Enable an endpoint.
@@ -128,7 +126,7 @@ names! {
         Replay = "replay",
         /// Find endpoints with a running replay.
         Replaying = "replaying",
-        /// Append delivered or dropped events again.
+        /// Append delivered or dropped events again, or withdraw such copies.
         Resend = "resend",
         /// Begin a spill, read it, or move events between the lanes and the archive.
         Spill = "spill",

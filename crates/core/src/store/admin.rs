@@ -117,7 +117,8 @@ pub trait AdminStore: Send + Sync {
 
     /// Appends events to the end of their lanes again, in the given order, and marks them as resent.
     ///
-    /// - A dropped event moves to the lane. Repeating the call does not move it again.
+    /// - A dropped event moves to the lane. Repeating the call does not move it again. If another copy of the event waits, it
+    ///   only leaves the dropped list.
     /// - A delivered event whose payload is kept is copied. While a resent event with this id waits, repeating the call
     ///   succeeds without another copy.
     /// - Each event gets a new number and a new `at_ms`, and keeps its first ones. Its contact selects

@@ -122,7 +122,8 @@ pub trait JournalStore: Send + Sync {
     /// Appends events from the archive as [`resend`](super::AdminStore::resend) does, all of them or none. They leave the
     /// dropped list, but other events with their ids stay there.
     ///
-    /// A replay of missed events also records each as [routed](Record::Routed) to the endpoint. Returns the lanes
+    /// A replay gets the numbers of its copies as in [`resend_stored`](super::ReplayStore::resend_stored). A
+    /// [missed](ArchivedResend::was_missed) event is also recorded as [routed](Record::Routed) to the endpoint. Returns the lanes
     /// that became ready, or `None` if the request is refused.
     async fn resend_archived(
         &self,
@@ -395,6 +396,13 @@ pub struct ArchivedResend {
     pub erased_ms: u64,
     /// The record of the replay after this step, which is stored with the events.
     pub replay: Option<Replay>,
+}
+
+impl ArchivedResend {
+    /// Whether one of its events has never had a number at the endpoint.
+    pub fn was_missed(&self, event: &QueuedEvent) -> bool {
+        !event.resend && self.replay.as_ref().is_some_and(|replay| replay.filter.missed)
+    }
 }
 
 /// An event from the archive with the original number that its receiver sees. That is 0 for an event that was missed at first.

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 
 use super::Result;
 use super::journal::JournalStore;
-use crate::ids::LaneId;
+use crate::ids::{LaneId, Partition};
 use crate::process::roles::Census;
 
 /// Knows the deliverers that are alive.
@@ -54,4 +54,13 @@ pub trait MembershipStore: Send + Sync {
     /// Subscribes to the notifications for a deliverer, until the receiver is dropped. The channel closes when the
     /// connection is lost.
     async fn ready_notifications(&self, member: &str) -> Result<mpsc::Receiver<Vec<LaneId>>>;
+}
+
+/// The deliverer of this process. The one that owns a partition writes its files and drives its replays.
+pub trait Owner: Send + Sync {
+    /// Whether it owns a partition.
+    fn owns(&self, partition: Partition) -> bool;
+
+    /// Reports lanes that became ready.
+    fn notify_ready(&self, lanes: Vec<LaneId>);
 }

@@ -8,7 +8,6 @@ pub mod retrying_lane;
 pub mod search;
 pub mod seek;
 
-use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -21,7 +20,7 @@ use super::overview::{Attention, Overview};
 use super::queued_event::QueuedEvent;
 #[cfg(doc)]
 use super::records::AttemptRow;
-use super::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, UrlPart, Workspace};
+use super::records::{Attempt, DroppedEvent, Endpoint, HourStats, QuotaUse, UrlPart, Workspace};
 use super::retrying_lane::RetryingLane;
 use super::scans::{Lookup, Matches, Scope};
 use super::search::{Found, Search};
@@ -153,17 +152,6 @@ pub trait QueryStore: Send + Sync {
         seek: Seek<u64>,
         limit: usize,
     ) -> Result<Vec<DroppedEvent>>;
-
-    /// Returns the ids of events that were dropped in a period (Unix milliseconds), oldest event first. This is one
-    /// bounded step: it examines `limit` events with a number above `after`, without reading their bodies.
-    async fn dropped_span(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        span_ms: Range<u64>,
-        after: Option<u64>,
-        limit: usize,
-    ) -> Result<DroppedSpan>;
 
     /// Returns at most `limit` events that were delivered or skipped and whose payload is kept, those with the highest
     /// numbers first.

@@ -647,15 +647,6 @@ pub struct DroppedEvent {
     pub event: QueuedEvent,
 }
 
-/// The result of one step of [`QueryStore::dropped_span`](super::QueryStore::dropped_span).
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct DroppedSpan {
-    /// The ids that were found, oldest event first.
-    pub events: Vec<EventId>,
-    /// The argument `after` for the next step, or `None` at the end of the list.
-    pub next: Option<u64>,
-}
-
 /// Where the events to resend are.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ResendFrom {

@@ -1,21 +1,25 @@
 //! Replays: resending many events of an endpoint, a few at a time.
 //!
-//! The store only keeps the record of a replay. A deliverer moves the events
-//! (`deliver::replays`), so a replay continues when a process ends.
+//! The store keeps the record of a replay, and a deliverer drives it, so it continues when a process ends. Only a few seconds of
+//! copies are in the lanes at a time ([`pacer`]). The others stay in their [`source`], so a stop has little to take back.
 
 pub mod pacer;
+mod progress;
 mod selection;
+pub mod source;
 
 use std::ops::Range;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+pub use self::progress::{Counts, NO_NUMBER, Progress, QueuedCopy};
 pub use self::selection::{Selection, StoredCopy};
 use super::Result;
 use super::history::EventState;
 use super::interventions::Recall;
 use super::journal::Gap;
+use super::records::{ResendFrom, ResendResult};
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use crate::reporting::notice::DropReason;
 
@@ -33,8 +37,27 @@ pub trait ReplayStore: Send + Sync {
     /// may [count as the resend](crate::reporting::swallowed::Swallowed::record_resend) of swallowed events.
     async fn put_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, replay: &Replay) -> Result<bool>;
 
-    /// Returns the endpoints of these partitions with a running replay, in no particular order.
+    /// Returns the endpoints of these partitions with an [active](Replay::is_active) replay, in no particular order.
     async fn replaying(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>>;
+
+    /// Appends events as [`resend`](super::AdminStore::resend) does, and stores a replay whose last copies they are. Those get
+    /// their [numbers](Replay::number_copies). If a copy of an event waits already, the replay gets the number of that one.
+    ///
+    /// Returns `None` and changes nothing if the endpoint does not exist, if it spills, or if the version is not the next one.
+    async fn resend_stored(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        events: &[(EventId, ResendFrom)],
+        replay: &Replay,
+    ) -> Result<Option<ResendResult>>;
+
+    /// Takes resent copies out of their lanes, and returns how many it has taken. One that is leased stays, and so does a follower
+    /// of a head that stays. A lane that waits for the retry of a withdrawn copy becomes ready.
+    ///
+    /// Each is recorded as a drop, without a notice or a warning. If its event was dropped, the drop has the same reason, and the
+    /// copy goes to the dropped list if that takes such events. Otherwise it counts as discarded, and is deleted.
+    async fn withdraw(&self, workspace: &WorkspaceId, endpoint: &EndpointId, copies: &[QueuedCopy]) -> Result<u64>;
 
     /// Returns at most `limit` events with a number above `after` that can be resent, in the order of their numbers:
     /// dropped events, and delivered and skipped ones whose payload is kept.
@@ -97,9 +120,21 @@ pub struct Replay {
     /// The events that a running replay from the store has counted.
     #[serde(default, skip_serializing_if = "Selection::is_absent")]
     pub selection: Selection,
+    /// What has become of the resent events.
+    #[serde(default)]
+    pub progress: Progress,
 }
 
 impl Replay {
+    /// Whether a deliverer has work to do for it. A stopped one can still have copies in the lanes.
+    pub fn is_active(&self) -> bool {
+        self.state == ReplayState::Running || !self.progress.queued.is_empty()
+    }
+
+    pub fn has_more_to_queue(&self) -> bool {
+        self.state == ReplayState::Running && !self.progress.has_queued_all
+    }
+
     /// The period whose delivered events it has all resent, in Unix milliseconds. It is empty until the replay is done.
     pub fn resent_deliveries_ms(&self) -> Range<u64> {
         let filter = &self.filter;
@@ -109,18 +144,18 @@ impl Replay {
         filter.period().start..filter.period().end.min(self.created_ms)
     }
 
-    /// The replay once it has examined all events of the store: it is done, or goes on with the archive.
+    /// The replay once it has examined all events of the store: it has queued all, or goes on with the archive.
     #[must_use]
     pub fn after_the_store(self) -> Self {
         let selection = Selection::default();
         match self.filter.archived_part() {
             Some(filter) => Self { filter, selection, after: 0, until: 0, ..self },
-            None => Self { state: ReplayState::Done, selection, ..self },
+            None => Self { progress: Progress { has_queued_all: true, ..self.progress }, selection, ..self },
         }
     }
 }
 
-/// Whether a replay is running.
+/// Whether a replay is running. It runs until its last copy has left its lane.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ReplayState {
@@ -145,7 +180,7 @@ pub struct ReplayFilter {
     pub dropped: Option<bool>,
     /// Events of this contact.
     pub contact: Option<ContactHash>,
-    /// Whether the events come from the archive, which moves them itself.
+    /// Whether the events come from the archive.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub archive: bool,
     /// With `archive`, the events that the endpoint wants today and that were not routed to it.
@@ -157,6 +192,9 @@ pub struct ReplayFilter {
     /// Events that were delivered, skipped or dropped before this time, in Unix milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ended_before_ms: Option<u64>,
+    /// Events that were dropped in this period, in Unix milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dropped_ms: Option<Range<u64>>,
     /// Without `archive`, the time from which the events come from the archive. The older ones of the store are sent first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub archive_since_ms: Option<u64>,
@@ -174,7 +212,11 @@ impl ReplayFilter {
 
     /// Whether it selects events only by their time and their state.
     pub fn takes_any_event(&self) -> bool {
-        self.reason.is_none() && self.contact.is_none() && self.event_types.is_empty() && !self.missed
+        self.reason.is_none()
+            && self.contact.is_none()
+            && self.event_types.is_empty()
+            && self.dropped_ms.is_none()
+            && !self.missed
     }
 
     /// The filter of the events that come from the archive, if any do.
@@ -216,6 +258,7 @@ impl ReplayFilter {
             && self.archive_since_ms.is_none_or(|since_ms| event.received_ms < since_ms)
             && (self.event_types.is_empty() || self.event_types.contains(&event.event_type))
             && self.reason.is_none_or(|wanted| event.dropped.is_some_and(|(reason, _)| reason == wanted))
+            && self.dropped_ms.as_ref().is_none_or(|span| event.dropped.is_some_and(|(_, at_ms)| span.contains(&at_ms)))
             && self.dropped.is_none_or(|dropped| event.dropped.is_some() == dropped)
             && self.contact.is_none_or(|contact| event.contact == Some(contact))
     }

@@ -1,194 +1,201 @@
-//! The steps of one replay from the store.
+//! The steps of one replay.
 //!
-//! The [pacer](recadero_core::store::replays::pacer) says how many events a step adds. Some events cannot wait for that: each
-//! delivery deletes a kept payload, and a dropped event expires. A feed reads ahead to find them. It adds them, and all before
-//! them, until the backlog is at its ceiling.
-//!
-//! If a process ends between moving events and recording it, the next one examines the same events again. A dropped event
-//! is moved only once. A delivered one may be sent twice, like any other after a crash.
+//! A step counts the copies that have ended, and adds as many events as the [pacer](recadero_core::store::replays::pacer) has room
+//! for. There is one exception: events that their source is about to delete do not wait for room, or they could not be sent at all.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
 use recadero_core::attempts::endpoint_status::EndpointStatus;
-use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::flow::keyed_permits::KeyedPermits;
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::process::clock::millis;
 use recadero_core::store::Result;
 use recadero_core::store::journal::{REPLAY_BACKLOG_MAX, replay_room};
-use recadero_core::store::records::{Endpoint, ResendFrom};
-use recadero_core::store::replays::pacer::{ReplayPacer, expiry_margin_ms, is_small};
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::replays::pacer::ReplayPacer;
+use recadero_core::store::replays::source::{ReplaySource, STEP_EVENTS_MAX, Step, Stepped};
 use recadero_core::store::replays::{Replay, ReplayState};
 use tokio::time::Instant;
 
-use super::Replays;
+use super::stored::StoredSource;
+use super::{Replays, Server};
 
-/// The events that one call reads, and that one step adds.
-const STEP_EVENTS_MAX: usize = 200;
-
-/// How many events a feed reads ahead. No more could be in the lanes.
-const UPCOMING_EVENTS: usize = REPLAY_BACKLOG_MAX as usize + STEP_EVENTS_MAX;
-
-/// The time for each urgent event beyond half of the backlog's limit, where live events may make the limit drop it.
-const URGENT_EVENT_TIME: Duration = Duration::from_millis(10);
-
-/// The pause after a step. It doubles while the endpoint has no room.
+/// The pause after a step. It doubles while nothing can be added.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// What a process knows about a running replay.
-pub struct Feed {
-    /// When the next step is due.
-    pub due_at: Instant,
-    pause: Duration,
+/// The copies that have ended are counted after this time, or when the record has so many. The history keeps them longer.
+const SETTLE_EVERY: Duration = Duration::from_secs(1);
+const UNSETTLED_COPIES_MAX: usize = 2 * REPLAY_BACKLOG_MAX as usize;
+
+/// The longest wait after the store has refused events.
+const REFUSAL_PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// What a process knows about one replay.
+pub struct Feed<'a> {
+    replays: &'a Replays,
+    permits: &'a KeyedPermits<Server>,
+    workspace: &'a WorkspaceId,
+    endpoint: &'a EndpointId,
     began_at: Instant,
+    settle_at: Instant,
     pacer: ReplayPacer,
-    /// When urgent events may exceed that half again.
-    urgent_at: Instant,
-    /// The version of the replay for which the events below were read.
-    version: u64,
-    upcoming: VecDeque<Upcoming>,
-    /// The number of the last event that was read, and whether no further one belongs to the replay.
-    read_until: u64,
-    has_read_all: bool,
+    /// Whether the last step has found fewer events than it wanted.
+    is_sparse: bool,
+    /// Whether the source is about to delete the next events.
+    is_expiring: bool,
+    refusal: Option<Refusal>,
 }
 
-/// A selected event that has not been added yet.
-struct Upcoming {
-    seq: u64,
-    id: EventId,
-    from: ResendFrom,
-    /// From when it is urgent, in Unix milliseconds.
-    urgent_ms: u64,
+/// The store has refused events, probably for their size. They are read again when the backlog is down to so many events, or at
+/// that time.
+#[derive(Clone, Copy)]
+struct Refusal {
+    backlog_events: u64,
+    until: Instant,
 }
 
-impl Feed {
-    pub fn new() -> Self {
+/// What follows a step.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Next {
+    /// The step has added fewer events than there is room for.
+    StepAtOnce,
+    /// It has filled the room.
+    StepSoon,
+    /// It could add nothing.
+    Wait,
+    End,
+}
+
+impl<'a> Feed<'a> {
+    pub fn new(
+        replays: &'a Replays,
+        permits: &'a KeyedPermits<Server>,
+        workspace: &'a WorkspaceId,
+        endpoint: &'a EndpointId,
+    ) -> Self {
         let now = Instant::now();
         Self {
-            due_at: now,
-            pause: PAUSE_MIN,
+            replays,
+            permits,
+            workspace,
+            endpoint,
             began_at: now,
+            settle_at: now,
             pacer: ReplayPacer::default(),
-            urgent_at: now,
-            version: 0,
-            upcoming: VecDeque::new(),
-            read_until: 0,
-            has_read_all: false,
+            is_sparse: false,
+            is_expiring: false,
+            refusal: None,
         }
     }
 
-    /// Adds the events for which there is room. Returns whether the replay goes on. After an error, the feed is of no use.
-    pub async fn step(&mut self, replays: &Replays, workspace: &WorkspaceId, id: &EndpointId) -> Result<bool> {
-        let store = &replays.components.store;
-        let replay = store.replay(workspace, id).await?;
-        let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running && !replay.filter.archive)
-        else {
-            return Ok(false);
-        };
-        let Some(endpoint) = store.endpoint(workspace, id).await? else { return Ok(false) };
-        if endpoint.status() != EndpointStatus::Enabled || endpoint.spill.is_some() {
-            return Ok(false);
-        }
-        if replay.version != self.version {
-            // The replay is new, or another process has advanced it.
-            *self = Self { version: replay.version, read_until: replay.after, ..Self::new() };
-        }
-        let (window_max, _) = replay_room(&replays.limits);
-        let room = self.pacer.room(&endpoint, self.began_at.elapsed(), window_max) as usize;
-        if endpoint.backlog_events > REPLAY_BACKLOG_MAX {
-            self.wait();
-            return Ok(true);
-        }
-
-        self.read_ahead(replays, workspace, &endpoint, &replay).await?;
-        let mut urgent = self.urgent_events(&replay, replays.components.clock.unix_ms());
-        if Instant::now() < self.urgent_at {
-            urgent = urgent.min(window_max.saturating_sub(endpoint.backlog_events) as usize);
-        } else {
-            self.urgent_at = Instant::now() + URGENT_EVENT_TIME * urgent.min(STEP_EVENTS_MAX) as u32;
-        }
-        let wanted = room.max(urgent);
-        let count = wanted.min(STEP_EVENTS_MAX).min(self.upcoming.len());
-        let events: Vec<Upcoming> = self.upcoming.drain(..count).collect();
-        let after = self.upcoming.front().map_or(self.read_until, |next| next.seq - 1);
-        let is_over = self.has_read_all && self.upcoming.is_empty();
-        if after == replay.after && !is_over {
-            self.wait();
-            return Ok(true);
-        }
-
-        let Some(resent) = resend(replays, workspace, id, &events).await? else { return Ok(false) };
-        self.pacer.record_step(resent);
-        self.version += 1;
-        self.pause = PAUSE_MIN;
-        self.due_at = if wanted > count && count > 0 { Instant::now() } else { Instant::now() + PAUSE_MIN };
-        let mut next = Replay { version: self.version, resent: replay.resent + resent, after, ..replay };
-        if is_over {
-            next = next.after_the_store();
-        }
-        // If it was cancelled in the meantime, the version is no longer the next one.
-        Ok(store.put_replay(workspace, id, &next).await? && !is_over)
-    }
-
-    fn wait(&mut self) {
-        self.due_at = Instant::now() + self.pause;
-        self.pause = PAUSE_MAX.min(2 * self.pause);
-    }
-
-    async fn read_ahead(
-        &mut self,
-        replays: &Replays,
-        workspace: &WorkspaceId,
-        endpoint: &Endpoint,
-        replay: &Replay,
-    ) -> Result<()> {
-        let (id, retention) = (&endpoint.id, endpoint.rules.dropped_retention);
-        let patience_ms = millis(retention).saturating_sub(expiry_margin_ms(retention));
-        for _ in 0..UPCOMING_EVENTS / STEP_EVENTS_MAX {
-            if self.has_read_all || self.upcoming.len() >= UPCOMING_EVENTS {
+    /// Takes steps until the replay has ended, another one has replaced it, or another process owns its partition.
+    pub async fn run(mut self) -> Result<()> {
+        let Replays { store, archive, owner, partitions, .. } = self.replays;
+        let partition = Partition::of(self.workspace, *partitions);
+        let mut own_id = None;
+        let mut idle_pause = PAUSE_MIN;
+        while owner.owns(partition) {
+            let Some(replay) = store.replay(self.workspace, self.endpoint).await? else { break };
+            if !replay.is_active() || *own_id.get_or_insert_with(|| replay.id.clone()) != replay.id {
                 break;
             }
-            let copies =
-                replays.components.store.stored_copies(workspace, id, self.read_until, STEP_EVENTS_MAX).await?;
-            self.read_until = copies.last().map_or(replay.until, |last| last.event.seq);
-            self.has_read_all = copies.len() < STEP_EVENTS_MAX || self.read_until >= replay.until;
-            for event in copies.into_iter().map(|copy| copy.event).filter(|event| event.seq <= replay.until) {
-                let Some(from) = replay.selection.source_of(&replay.filter, &event) else { continue };
-                let urgent_ms = event.dropped.map_or(0, |(_, dropped_ms)| dropped_ms + patience_ms);
-                self.upcoming.push_back(Upcoming { seq: event.seq, id: event.id, from, urgent_ms });
+            let reads_archive = replay.filter.archive && replay.has_more_to_queue();
+            if reads_archive && archive.is_none() {
+                break;
             }
+            let server = if reads_archive { Server::Archive } else { Server::Store(store.call_group(partition)) };
+            let permit = self.permits.acquire(server).await;
+            let next = self.step(&replay).await?;
+            drop(permit);
+            let pause = match next {
+                Next::StepAtOnce => Duration::ZERO,
+                Next::StepSoon => PAUSE_MIN,
+                Next::Wait => idle_pause,
+                Next::End => break,
+            };
+            idle_pause = if next == Next::Wait { PAUSE_MAX.min(2 * pause) } else { PAUSE_MIN };
+            tokio::time::sleep(pause).await;
         }
         Ok(())
     }
 
-    /// How many of the next events do not wait for the pacer.
-    fn urgent_events(&self, replay: &Replay, now_ms: u64) -> usize {
-        let last = self.upcoming.iter().rposition(|event| is_small(replay) || event.urgent_ms <= now_ms);
-        last.map_or(0, |last| last + 1)
-    }
-}
-
-/// Adds events to their lanes. Returns how many of them the store still had, or `None` if the endpoint has begun to spill.
-async fn resend(
-    replays: &Replays,
-    workspace: &WorkspaceId,
-    endpoint: &EndpointId,
-    events: &[Upcoming],
-) -> Result<Option<u64>> {
-    let mut count = 0;
-    // Events of different sources need different calls, which keep their order.
-    for events in events.chunk_by(|one, other| one.from == other.from) {
-        let ids: Vec<EventId> = events.iter().map(|event| event.id.clone()).collect();
-        let resent = replays.components.store.resend(workspace, endpoint, events[0].from, &ids).await?;
-        if resent.is_spilled {
-            return Ok(None);
+    async fn step(&mut self, stored: &Replay) -> Result<Next> {
+        let store = &*self.replays.store;
+        let Some(endpoint) = store.endpoint(self.workspace, self.endpoint).await? else { return Ok(Next::End) };
+        let is_enabled = endpoint.status() == EndpointStatus::Enabled;
+        let mut replay = stored.clone();
+        if replay.state == ReplayState::Cancelled {
+            // A copy that was being attempted at the stop may have failed since.
+            store.withdraw(self.workspace, self.endpoint, &replay.progress.queued).await?;
+        } else if is_enabled {
+            replay.follow_restored(endpoint.enable_epoch);
         }
-        replays.waker.notify_ready(resent.ready);
-        count += resent.done.into_iter().filter(|done| *done).count() as u64;
+        let has_many_copies = replay.progress.queued.len() >= UNSETTLED_COPIES_MAX;
+        if Instant::now() >= self.settle_at || has_many_copies || !replay.has_more_to_queue() {
+            replay.settle(store, self.workspace, self.endpoint).await?;
+            self.settle_at = Instant::now() + SETTLE_EVERY;
+        }
+        let is_paused = !is_enabled || endpoint.spill.is_some();
+        let may_queue = replay.has_more_to_queue() && !is_paused;
+        let room = if may_queue { self.room(&endpoint, &replay) } else { 0 };
+        if room > 0 {
+            return self.queue(&endpoint, &replay, room).await;
+        }
+        if replay != *stored {
+            replay.version += 1;
+            store.put_replay(self.workspace, self.endpoint, &replay).await?;
+        }
+        // A pause can last for days. The next search looks again.
+        Ok(if is_paused { Next::End } else { Next::Wait })
     }
-    if count > 0 {
-        replays.components.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id: None });
+
+    /// How many events the lanes have room for.
+    fn room(&mut self, endpoint: &Endpoint, replay: &Replay) -> u64 {
+        let (backlog_max, _) = replay_room(&self.replays.limits);
+        let paced = self.pacer.room(endpoint, self.began_at.elapsed(), backlog_max);
+        let is_refused = self
+            .refusal
+            .is_some_and(|refusal| endpoint.backlog_events > refusal.backlog_events && Instant::now() < refusal.until);
+        if is_refused {
+            return 0;
+        }
+        let below_limit = backlog_max.max(1).saturating_sub(endpoint.backlog_events);
+        let room = if self.is_expiring { below_limit } else { paced.min(below_limit) };
+        // Each delivery deletes a kept payload, so even a low limit must not hold them back.
+        let kept_payloads = replay.selection.events_through_last_kept(replay.after);
+        if endpoint.backlog_events < REPLAY_BACKLOG_MAX { room.max(kept_payloads) } else { room }
     }
-    Ok(Some(count))
+
+    async fn queue(&mut self, endpoint: &Endpoint, replay: &Replay, room: u64) -> Result<Next> {
+        let Replays { store, archive, owner, clock, telemetry, .. } = self.replays;
+        let stored = StoredSource { store: &**store, clock };
+        let source: &dyn ReplaySource = match archive {
+            Some(archive) if replay.filter.archive => &**archive,
+            _ => &stored,
+        };
+        let workspace = self.workspace;
+        let events_max = room.min(STEP_EVENTS_MAX);
+        self.refusal = None;
+        match source.queue_next(Step { workspace, endpoint, replay, events_max, is_sparse: self.is_sparse }).await? {
+            Stepped::Queued { events, ready, is_expiring } => {
+                owner.notify_ready(ready);
+                self.pacer.record_step(events);
+                self.is_sparse = events < events_max;
+                self.is_expiring = is_expiring;
+                if events > 0 {
+                    let endpoint = self.endpoint;
+                    telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count: events, event_id: None });
+                }
+                Ok(if events < room || is_expiring { Next::StepAtOnce } else { Next::StepSoon })
+            }
+            Stepped::Refused { events } => {
+                let backlog_events = endpoint.backlog_events.saturating_sub(events);
+                self.refusal = Some(Refusal { backlog_events, until: Instant::now() + REFUSAL_PAUSE_MAX });
+                Ok(Next::Wait)
+            }
+            Stepped::Prepared => Ok(Next::StepAtOnce),
+            Stepped::Failed => Ok(Next::End),
+        }
+    }
 }

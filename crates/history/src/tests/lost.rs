@@ -43,6 +43,7 @@ fn replay(state: ReplayState, filter: ReplayFilter) -> Replay {
         until: 0,
         gaps: Vec::new(),
         selection: Selection::default(),
+        progress: Default::default(),
     }
 }
 

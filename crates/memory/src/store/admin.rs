@@ -231,19 +231,9 @@ impl AdminStore for MemoryStore {
         }
         let mut result = ResendResult::default();
         for id in events {
-            if from == ResendFrom::Kept && endpoint.has_resent_event(id) {
-                result.done.push(true);
-                continue;
-            }
-            let event = match from {
-                ResendFrom::Dropped => endpoint.dropped_list.take(id),
-                ResendFrom::Kept => endpoint.numbered_payload(id).map(|(seq, event)| (seq, event.clone())),
-            };
-            result.done.push(event.is_some());
-            let Some((seq, event)) = event else { continue };
-            result.ready.extend(endpoint.append_again(seq, &event, &mut operation));
+            result.done.push(endpoint.resend(id, from, &mut operation).is_some());
         }
-        Ok(result)
+        Ok(ResendResult { ready: operation.ready, ..result })
     }
 
     async fn record_test(

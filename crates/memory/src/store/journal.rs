@@ -225,19 +225,24 @@ impl JournalStore for MemoryStore {
             if !endpoint.is_next_replay(replay) || !has_room {
                 return Ok(None);
             }
-            endpoint.save_replay(replay, operation.now_ms);
         }
-        let mut ready = Vec::new();
-        let were_missed = request.replay.as_ref().is_some_and(|replay| replay.filter.missed);
+        let mut numbers = Vec::new();
         for archived in &request.events {
             let event = as_resent(archived.clone());
-            if request.replay.is_some() || !endpoint.has_resent_event(&event.id) {
-                if !were_missed && endpoint.dropped_list.original_seq(&event.id) == event.original_seq {
-                    endpoint.dropped_list.take(&event.id);
-                }
-                ready.extend(endpoint.append_again(archived.original_seq.unwrap_or(0), &event, &mut operation));
+            let seq = archived.original_seq.unwrap_or(0);
+            let was_missed = request.was_missed(archived);
+            if request.replay.is_none() && endpoint.has_resent_event(&event.id) {
+                continue;
             }
-            if were_missed {
+            if !was_missed && endpoint.dropped_list.original_seq(&event.id) == event.original_seq {
+                endpoint.dropped_list.take(&event.id);
+            }
+            if let Some(waiting) = endpoint.waiting_copy_of(seq, &event) {
+                numbers.push(waiting);
+                continue;
+            }
+            numbers.push(endpoint.append_again(seq, &event, &mut operation));
+            if was_missed {
                 let received_ms = Some(event.at_ms);
                 let mut event =
                     QueuedEvent { at_ms: operation.now_ms, resend: true, first_at_ms: received_ms, ..event };
@@ -253,6 +258,10 @@ impl JournalStore for MemoryStore {
                 operation.write_journal(workspace, record);
             }
         }
-        Ok(Some(ready))
+        if let Some(mut replay) = request.replay.clone() {
+            replay.number_copies(&numbers);
+            endpoint.save_replay(&replay, operation.now_ms);
+        }
+        Ok(Some(operation.ready))
     }
 }

@@ -1,7 +1,6 @@
 //! Reads workspaces, endpoints and their history.
 
 use std::cmp::Reverse;
-use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -17,9 +16,7 @@ use recadero_core::store::lease::Pool;
 use recadero_core::store::overview::{Attention, Overview};
 use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{
-    Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, UrlPart, Workspace,
-};
+use recadero_core::store::records::{Attempt, DroppedEvent, Endpoint, HourStats, QuotaUse, UrlPart, Workspace};
 use recadero_core::store::retrying_lane::RetryingLane;
 use recadero_core::store::scans::{CONTACT_EVENTS_MAX, Lookup, Matches, Scope};
 use recadero_core::store::search::{Found, Search};
@@ -261,21 +258,6 @@ impl QueryStore for MemoryStore {
         let endpoint = state.endpoint(workspace, endpoint);
         let page = endpoint.map(|endpoint| endpoint.dropped_list.page(seek, limit.min(PAGE_ROWS_MAX)));
         Ok(page.unwrap_or_default())
-    }
-
-    async fn dropped_span(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        span_ms: Range<u64>,
-        after: Option<u64>,
-        limit: usize,
-    ) -> Result<DroppedSpan> {
-        let limit = limit.min(PAGE_ROWS_MAX);
-        let examined = self.dropped(workspace, endpoint, Seek::after(after), limit).await?;
-        let next = examined.last().filter(|_| examined.len() == limit).map(|last| last.seq);
-        let found = examined.into_iter().filter(|dropped| span_ms.contains(&dropped.dropped_ms));
-        Ok(DroppedSpan { events: found.map(|dropped| dropped.event.id).collect(), next })
     }
 
     async fn kept_payloads(

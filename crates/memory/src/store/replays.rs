@@ -2,7 +2,8 @@
 
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, StoredCopy};
+use recadero_core::store::records::{ResendFrom, ResendResult};
+use recadero_core::store::replays::{NO_NUMBER, QueuedCopy, Replay, ReplayStore, StoredCopy};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
@@ -30,9 +31,42 @@ impl ReplayStore for MemoryStore {
         let workspaces = state.workspaces.iter();
         let workspaces = workspaces.filter(|(id, _)| partitions.contains(&Partition::of(id, state.partitions)));
         let endpoints = workspaces.flat_map(|(_, workspace)| workspace.endpoints.values());
-        let is_running = |replay: &Replay| replay.state == ReplayState::Running;
-        let running = endpoints.filter(|endpoint| endpoint.replay.as_ref().is_some_and(is_running));
+        let running = endpoints.filter(|endpoint| endpoint.replay.as_ref().is_some_and(Replay::is_active));
         Ok(running.map(|endpoint| (endpoint.workspace.clone(), endpoint.id.clone())).collect())
+    }
+
+    async fn resend_stored(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        events: &[(EventId, ResendFrom)],
+        replay: &Replay,
+    ) -> Result<Option<ResendResult>> {
+        let mut state = self.lock();
+        let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
+        if endpoint.spilled.is_some() || !endpoint.is_next_replay(replay) {
+            return Ok(None);
+        }
+        let mut numbers = Vec::new();
+        for (id, from) in events {
+            numbers.push(endpoint.resend(id, *from, &mut operation).unwrap_or(NO_NUMBER));
+        }
+        let mut replay = replay.clone();
+        replay.number_copies(&numbers);
+        endpoint.save_replay(&replay, operation.now_ms);
+        let done = numbers.iter().map(|seq| *seq != NO_NUMBER).collect();
+        Ok(Some(ResendResult { done, ready: operation.ready, is_spilled: false }))
+    }
+
+    async fn withdraw(&self, workspace: &WorkspaceId, endpoint: &EndpointId, copies: &[QueuedCopy]) -> Result<u64> {
+        let mut state = self.lock();
+        let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(0) };
+        let mut withdrawn = 0;
+        for copy in copies {
+            withdrawn += u64::from(endpoint.withdraw(*copy, &mut operation));
+        }
+        endpoint.end_empty_generations(&mut operation);
+        Ok(withdrawn)
     }
 
     async fn stored_copies(

@@ -5,6 +5,7 @@ mod audit_log;
 mod backlog_watch;
 mod borrowing;
 mod clock_steps;
+mod copies;
 mod dropped_list;
 mod endpoint;
 mod error_quota;

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use recadero_core::ids::LaneId;
 
 use crate::lanes::generations::OnLanes;
+use crate::replays::scripts::ReplayUpdate;
 use crate::scripts::arguments::{Digits, Key, arguments};
 use crate::scripts::declare_scripts;
 use crate::scripts::replies::{replies, reply_enum};
@@ -96,9 +97,8 @@ declare_scripts! {
     } -> OnLanes<HandoverReply>;
 
     Resend = "resend" {
-        /// Whether the events are in the dropped list, or among the kept payloads.
-        are_dropped: bool,
-        ids: Vec<String>,
+        events: Vec<ResentEvent>,
+        replay: Option<ReplayUpdate>,
         /// The record `expectation`.
         expectation: Bytes,
     } -> OnLanes<ResendReply>;
@@ -130,6 +130,12 @@ declare_scripts! {
 }
 
 arguments! {
+    struct ResentEvent {
+        id: String,
+        /// Whether it is in the dropped list, or among the kept payloads.
+        is_dropped: bool,
+    }
+
     /// A new routing. The script does nothing unless the stored one is still the one that the caller has read.
     struct RoutingChange {
         read_version: Digits,
@@ -181,8 +187,8 @@ replies! {
     }
 
     struct ResendReply {
-        /// The other fields are empty then.
-        is_spilled: bool,
+        /// Whether the endpoint spills, or the replay is not the next version. The other fields are empty then.
+        is_refused: bool,
         /// Whether each event was found.
         done: Vec<bool>,
         ready: Vec<LaneId>,

@@ -190,11 +190,9 @@ function Dropped.set_kept_aside(lane)
   if excess > 0 then delete_oldest(lane.endpoint, lane.kept, excess) end
 end
 
--- Takes events out of a lane: its first ones, or the first ones behind the head and its followers. With `keep`, each gets its
--- `metadata` and `body`.
-function Dropped.remove_events(lane, events, is_head, keep)
+-- Takes waiting events out of a lane, from a position on. With `keep`, each gets its `metadata` and `body`.
+function Dropped.remove_at(lane, position, events, keep)
   Dropped.set_kept_aside(lane)
-  local position = is_head and 0 or 1 + lane.followers
   local elements = keep and EventList.read(lane.queue, position, #events)
   local bytes = 0
   for i, event in ipairs(events) do
@@ -205,8 +203,14 @@ function Dropped.remove_events(lane, events, is_head, keep)
   count_waiting(lane.endpoint, -#events)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - #events, math.max(0, lane.waiting_bytes - bytes)
   lane.changed = true
-  if is_head then clear_head(lane) end
+  if position == 0 then clear_head(lane) end
   request_visit(lane.endpoint)
+end
+
+-- The same for a lane's first events, or the first ones behind the head and its followers.
+function Dropped.remove_events(lane, events, is_head, keep)
+  local position = is_head and 0 or 1 + lane.followers
+  Dropped.remove_at(lane, position, events, keep)
 end
 
 -- Deletes the first waiting events of a lane, which have this many bytes. The caller releases their shared bodies.

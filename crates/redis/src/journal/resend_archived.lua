@@ -34,7 +34,7 @@ end
 
 -- Whether the dropped list has this event, and not another one with its id.
 local function is_in_dropped_list(event)
-  local entry = not args.were_missed and call('HGET', endpoint.dropped, event.id)
+  local entry = call('HGET', endpoint.dropped, event.id)
   return entry and Dropped.original_seq_of(read_metadata(DroppedList.metadata_of(entry))) == Dropped.original_seq_of(event)
 end
 
@@ -46,14 +46,22 @@ if args.replay then
   save_replay(endpoint, args.replay)
   forget_delivered_copies()
 end
+local numbers = {}
 for _, event in ipairs(args.events) do
   local archived = read_metadata(event.metadata)
   local id = archived.id
   if args.replay or #waiting_copies(endpoint, id) == 0 then
-    if is_in_dropped_list(archived) then Dropped.delete(endpoint, id) end
-    local metadata = push_again(targets, event.metadata, event.body)
-    if args.were_missed and policy.archives == 1 then record_as_routed(metadata) end
+    if not event.was_missed then
+      if is_in_dropped_list(archived) then Dropped.delete(endpoint, id) end
+    end
+    local waiting_seq = waiting_copy_of(endpoint, archived)
+    if not waiting_seq then
+      local metadata = push_again(targets, event.metadata, event.body)
+      if event.was_missed and policy.archives == 1 then record_as_routed(metadata) end
+    end
+    numbers[#numbers + 1] = waiting_seq or endpoint.last_seq
   end
 end
+if args.replay then save_numbers(endpoint, numbers) end
 save_and_release()
 return archived_reply{ready = ready_lanes, appends = partition.appends}

@@ -94,8 +94,6 @@ declare_scripts! {
         /// The number and the bytes of waiting events that a replay may reach.
         events_max: u64,
         bytes_max: u64,
-        /// Whether the endpoint has missed the events. The journal then records them as routed to it.
-        were_missed: bool,
         events: Vec<ArchivedEvent>,
         /// The record `expectation`.
         expectation: Bytes,
@@ -126,6 +124,8 @@ arguments! {
         /// With its original number.
         metadata: String,
         body: Bytes,
+        /// Whether the endpoint has missed it. The journal then records it as routed to the endpoint.
+        was_missed: bool,
     }
 }
 

@@ -52,15 +52,6 @@ declare_scripts! {
         page: Page,
     } -> Vec<DroppedReply>;
 
-    ReadDroppedSpan = "dropped_span" {
-        since_ms: u64,
-        before_ms: u64,
-        /// Only events with a higher number.
-        after: Option<Digits>,
-        /// The number of events to examine.
-        limit: usize,
-    } -> SpanReply;
-
     /// Returns the highest number first.
     ReadKeptPayloads = "kept_payloads" {
         limit: usize,
@@ -196,12 +187,6 @@ replies! {
         entry: String,
         body: Vec<u8>,
         shared_body: Vec<u8>,
-    }
-
-    /// The fields of `DroppedSpan`.
-    struct SpanReply {
-        events: Vec<EventId>,
-        next: Option<u64>,
     }
 
     struct EventReply {

@@ -1,4 +1,7 @@
 -- The record of an endpoint's last replay, in the fields `replay` and `replay_version` of its hash.
+--
+-- Only the script that queues copies knows their numbers. It puts them into the field `replay_numbers`, and readers add them to
+-- the record.
 --@include scripts/frame
 --@records swallowed
 
@@ -20,5 +23,12 @@ end
 local function save_replay(endpoint, replay)
   record_resend_of_swallowed(endpoint, replay)
   call('HSET', endpoint.key, 'replay', replay.record, 'replay_version', decimal(replay.version))
-  call(replay.is_running and 'SADD' or 'SREM', endpoint.workspace.partition.replaying, endpoint_path(endpoint))
+  call(replay.is_active and 'SADD' or 'SREM', endpoint.workspace.partition.replaying, endpoint_path(endpoint))
+end
+
+-- `numbers` has one for each copy of the step, or 0 if its event was not found.
+local function save_numbers(endpoint, numbers)
+  local texts = {}
+  for i, seq in ipairs(numbers) do texts[i] = decimal(seq) end
+  call('HSET', endpoint.key, 'replay_numbers', table.concat(texts, ' '))
 end

@@ -8,6 +8,16 @@ local function newest_lanes(endpoint)
   return lanes_by_generation(endpoint)[generations[#generations].number]
 end
 
+-- Returns the number of a waiting copy of an event, or nil. Another event with its id does not count.
+local function waiting_copy_of(endpoint, event)
+  local function received_ms(of) return tonumber(string.match(' ' .. of.unknown, ' ' .. RECEIVED_PREFIX .. '(%d+)')) or of.at_ms end
+  for _, copy in ipairs(waiting_copies(endpoint, event.id)) do
+    local waiting = read_metadata(waiting_metadata(copy.lane, copy.position))
+    local has_same_number = Dropped.original_seq_of(waiting) == Dropped.original_seq_of(event)
+    if has_same_number and received_ms(waiting) == received_ms(event) then return copy.seq end
+  end
+end
+
 -- Appends an event with a new number, and marks it as resent. It keeps the number and the time that it had first. Returns
 -- its metadata from `bytes` on.
 local function push_again(targets, metadata, body)

@@ -13,6 +13,10 @@ declare_scripts! {
         replay: ReplayUpdate,
     } -> bool;
 
+    Withdraw = "withdraw" {
+        copies: Vec<WithdrawnCopy>,
+    } -> OnLanes<WithdrawReply>;
+
     ReadResendable = "resendable" {
         /// Only events with a higher number.
         after: u64,
@@ -29,14 +33,26 @@ arguments! {
         version: u64,
         /// As JSON.
         record: Bytes,
-        is_running: bool,
+        is_active: bool,
         /// As in `Replay::resent_deliveries_ms`.
         resent_since_ms: u64,
         resent_until_ms: u64,
     }
+
+    struct WithdrawnCopy {
+        seq: u64,
+        /// The reason of its drop.
+        reason: String,
+        /// Whether it goes to the dropped list.
+        is_kept: bool,
+    }
 }
 
 replies! {
+    struct WithdrawReply {
+        withdrawn: u64,
+    }
+
     struct CopiesReply {
         /// Their metadata, in any order.
         found: Vec<String>,

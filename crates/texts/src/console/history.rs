@@ -482,18 +482,36 @@ texts! {
             en: format!("Resending {}.", En.events(matched)),
             es: count(matched, "evento se reenviará.", "eventos se reenviarán."),
         }
-        /// How many events were resent, and how many there are in total.
-        running(resent: u64, matched: u64) {
-            en: format!("Resending events: {resent} of {matched} queued"),
-            es: format!("Reenvío en curso: {resent} de {matched} eventos en cola"),
+        /// How many events were delivered, and how many there are in total.
+        running(delivered: u64, total: u64) {
+            en: format!("Resending events: {delivered} of {total} delivered"),
+            es: format!("Reenvío en curso. Entregados: {delivered} de {total}"),
         }
-        done(resent: u64, matched: u64) {
-            en: format!("Events resent: {resent} of {matched}"),
-            es: format!("Eventos reenviados: {resent} de {matched}"),
+        done(delivered: u64, total: u64) {
+            en: format!("Resend finished: {delivered} of {total} delivered"),
+            es: format!("Reenvío terminado. Entregados: {delivered} de {total}"),
         }
-        cancelled(resent: u64, matched: u64) {
-            en: format!("Resending cancelled: {resent} of {matched} were queued"),
-            es: format!("Reenvío detenido: {resent} de {matched} eventos en cola"),
+        cancelled(delivered: u64, total: u64) {
+            en: format!("Resend stopped: {delivered} of {total} delivered"),
+            es: format!("Reenvío detenido. Entregados: {delivered} de {total}"),
+        }
+        /// A number follows each of these four.
+        waiting { en: "Waiting", es: "En espera" }
+        failed { en: "Failed", es: "Fallidos" }
+        unsent { en: "Not sent", es: "Sin enviar" }
+        unknown { en: "Result not recorded", es: "Sin resultado registrado" }
+        unsent_after_stop {
+            en: "You can resend the remaining events later. Those that were dropped are still dropped.",
+            es: "Puedes reenviar los eventos restantes más adelante. Los que estaban descartados siguen descartados.",
+        }
+        unsent_because_gone {
+            en: "Some events were deleted, withdrawn or sent in another way before their turn came.",
+            es: "Algunos eventos se eliminaron, se retiraron o se enviaron de otra forma antes de que llegara su turno.",
+        }
+        already_running { en: "A resend is already running", es: "Ya hay un reenvío en curso" }
+        one_at_a_time {
+            en: "A webhook has one resend at a time. To resend other events, wait for this one to finish, or stop it.",
+            es: "Un webhook solo admite un reenvío a la vez. Para reenviar otros eventos, espera a que termine o detenlo.",
         }
         /// A time follows.
         last { en: "Last resend", es: "Último reenvío" }

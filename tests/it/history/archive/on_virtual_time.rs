@@ -86,10 +86,12 @@ pub fn with_archive() -> Policy {
     Policy { archive: Some(ArchivePolicy::default()), ..Policy::default() }
 }
 
-pub fn start(service: &InProcessService, objects: Arc<InMemory>, hangs: bool) {
+pub fn start(service: &InProcessService, objects: Arc<InMemory>, hangs: bool) -> Arc<Archive> {
     let storage = storage::gated(objects, Arc::new(Hangs(hangs.into())));
-    let archive = archive(storage, Arc::new(service.store.clone()), service.clock.clone());
-    tokio::spawn(async move { archive.run(Some(&SoleOwner), &CancellationToken::new()).await });
+    let archive = Arc::new(archive(storage, Arc::new(service.store.clone()), service.clock.clone()));
+    let running = archive.clone();
+    tokio::spawn(async move { running.run(Some(&SoleOwner), &CancellationToken::new()).await });
+    archive
 }
 
 #[tokio::test(start_paused = true)]

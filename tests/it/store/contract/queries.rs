@@ -43,7 +43,6 @@ promises! {
     a_payload_is_available_while_its_event_is_waiting_attempted_kept_or_dropped,
     a_payload_is_found_in_a_large_backlog,
     dropped_events_are_paged_by_sequence_number,
-    dropped_events_are_found_by_the_time_they_were_dropped,
     an_unknown_endpoint_has_no_data,
     the_overview_counts_all_endpoints_and_lists_those_that_need_attention,
     the_overview_ranks_endpoints_by_their_events,
@@ -399,34 +398,6 @@ async fn dropped_events_are_paged_by_sequence_number(open: &Open) {
     assert_eq!(page(Seek::Before(second[0].0 + 1), 1).await, all[1..2], "the nearest ones");
 }
 
-async fn dropped_events_are_found_by_the_time_they_were_dropped(open: &Open) {
-    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
-    fixture.publish(&["1", "2", "3", "4"]).await;
-    for _ in 0..4 {
-        let lease = fixture.lease(&lane("ep_a")).await;
-        fixture
-            .commit(&Commit { next: AfterFailure::Drop, wants_next: false, ..fixture.commit_of(&lease, failed()) })
-            .await;
-        fixture.advance(SECOND);
-    }
-    let span = async |from: u64, to: u64, after, limit| {
-        let span_ms = START_MS + from..START_MS + to;
-        let step = fixture.store.dropped_span(&ws("w"), &ep("ep_a"), span_ms, after, limit).await.expect("a span");
-        (step.events.iter().map(ToString::to_string).collect::<Vec<_>>().join(","), step.next)
-    };
-    let seqs: Vec<_> = fixture.dropped("ep_a").await.iter().map(|dropped| dropped.seq).collect();
-    assert_eq!(span(0, 10_000, None, 10).await, ("1,2,3,4".to_owned(), None));
-    assert_eq!(
-        span(1_000, 3_000, None, 10).await,
-        ("2,3".to_owned(), None),
-        "the start of the period is included, the end is not"
-    );
-    assert_eq!(span(1_001, 3_001, None, 10).await, ("3,4".to_owned(), None));
-    assert_eq!(span(2_000, 10_000, None, 2).await, (String::new(), Some(seqs[1])), "a step examines two events");
-    assert_eq!(span(2_000, 10_000, Some(seqs[1]), 2).await, ("3,4".to_owned(), Some(seqs[3])));
-    assert_eq!(span(2_000, 10_000, Some(seqs[3]), 2).await, (String::new(), None));
-}
-
 async fn an_unknown_endpoint_has_no_data(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     for (workspace, endpoint) in [("w", "ep_none"), ("none", "ep_a")] {
@@ -435,8 +406,6 @@ async fn an_unknown_endpoint_has_no_data(open: &Open) {
         assert_eq!(fixture.store.attempts(&workspace, &endpoint, None, 10).await.expect("attempts"), []);
         assert_eq!(fixture.store.stats(&workspace, &endpoint).await.expect("stats"), []);
         assert_eq!(fixture.store.dropped(&workspace, &endpoint, Seek::First, 10).await.expect("dropped"), []);
-        let span = fixture.store.dropped_span(&workspace, &endpoint, 0..u64::MAX, None, 10).await.expect("a span");
-        assert_eq!(span, Default::default());
         assert_eq!(fixture.store.payload(&workspace, &endpoint, &ev("1")).await.expect("payload"), None);
     }
 }

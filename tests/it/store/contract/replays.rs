@@ -6,11 +6,11 @@ use recadero_core::ids::EventId;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::lease::{Claim, Commit};
 use recadero_core::store::records::ResendFrom;
-use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::replays::{QueuedCopy, Replay, ReplayFilter, ReplayState};
 use recadero_core::store::short_forms::ShortForms;
 
 use crate::store::backends::Open;
-use crate::store::store_fixture::{HOUR, StoreFixture, contact, ep, expect_next, failed, lane, partition_of, ws};
+use crate::store::store_fixture::{HOUR, StoreFixture, contact, ep, ev, expect_next, failed, lane, partition_of, ws};
 
 promises! {
     a_replay_is_only_replaced_by_its_next_version,
@@ -18,6 +18,8 @@ promises! {
     swallowed_events_are_remembered_until_a_replay_has_resent_them,
     the_period_of_a_swallowed_copy_begins_when_its_event_was_received,
     dropped_and_delivered_events_can_be_resent_in_the_order_of_their_numbers,
+    a_step_numbers_its_copies_and_queues_no_second_one,
+    copies_are_withdrawn_unless_they_are_leased,
 }
 
 /// A running replay of all events.
@@ -32,6 +34,7 @@ pub fn new_replay(version: u64) -> Replay {
         resent: 0,
         gaps: Vec::new(),
         selection: Default::default(),
+        progress: Default::default(),
         after: 0,
         until: 9,
     }
@@ -144,4 +147,52 @@ async fn dropped_and_delivered_events_can_be_resent_in_the_order_of_their_number
     assert_eq!(resendable(0, 10).await, expected);
     assert_eq!(resendable(1, 1).await, expected[1..2]);
     assert_eq!(resendable(3, 10).await, []);
+}
+
+/// Publishes these events, and drops each after an attempt.
+async fn drop_events(fixture: &StoreFixture, ids: &[&str]) {
+    fixture.publish(ids).await;
+    for _ in ids {
+        let commit = fixture.commit_of(&fixture.lease(&lane("ep_a")).await, failed());
+        fixture.commit(&Commit { next: AfterFailure::Drop, wants_next: false, ..commit }).await;
+    }
+}
+
+async fn a_step_numbers_its_copies_and_queues_no_second_one(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    let (store, workspace, endpoint) = (&fixture.store, ws("w"), ep("ep_a"));
+    fixture.publish(&["1"]).await;
+    fixture.deliver_all().await;
+    drop_events(&fixture, &["2"]).await;
+    store.resend(&workspace, &endpoint, ResendFrom::Kept, &[ev("1")]).await.expect("resend");
+
+    let events = [(ev("1"), ResendFrom::Kept), (ev("gone"), ResendFrom::Dropped), (ev("2"), ResendFrom::Dropped)];
+    let mut replay = new_replay(1);
+    replay.add_copies([None, Some(DropReason::Retries), Some(DropReason::Retries)]);
+    let step = async || store.resend_stored(&workspace, &endpoint, &events, &replay).await.expect("a step");
+    assert_eq!(step().await.expect("it is the next version").done, [true, false, true]);
+    assert_eq!(step().await, None, "a repeated step changes nothing");
+    let stored = store.replay(&workspace, &endpoint).await.expect("replay").expect("it is stored");
+    let copies = [QueuedCopy { seq: 3, dropped: None }, QueuedCopy { seq: 4, dropped: Some(DropReason::Retries) }];
+    assert_eq!((stored.resent, stored.progress.queued), (2, copies.to_vec()));
+    assert_eq!(fixture.deliver_all().await, ["1", "2"]);
+}
+
+async fn copies_are_withdrawn_unless_they_are_leased(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    let (store, workspace, endpoint) = (&fixture.store, ws("w"), ep("ep_a"));
+    drop_events(&fixture, &["1", "2", "3"]).await;
+    store.resend(&workspace, &endpoint, ResendFrom::Dropped, &[ev("1"), ev("2"), ev("3")]).await.expect("resend");
+    fixture.publish(&["live"]).await;
+    let lease = fixture.lease(&lane("ep_a")).await;
+    let retries = Some(DropReason::Retries);
+    let copies = [(4, retries), (5, retries), (6, None), (7, None)].map(|(seq, dropped)| QueuedCopy { seq, dropped });
+    let withdraw = async || store.withdraw(&workspace, &endpoint, &copies).await.expect("withdraw");
+    assert_eq!(withdraw().await, 2, "the head is leased, and the last one is no copy");
+
+    fixture.commit(&Commit { next: AfterFailure::RetryAfter(HOUR), ..fixture.commit_of(&lease, failed()) }).await;
+    assert_eq!(withdraw().await, 1);
+    assert_eq!(fixture.deliver_all().await, ["live"], "it does not wait for the retry");
+    let dropped = Vec::from_iter(fixture.dropped("ep_a").await.into_iter().map(|it| (it.event.id, it.reason)));
+    assert_eq!(dropped, [(ev("1"), DropReason::Retries), (ev("2"), DropReason::Retries)]);
 }

@@ -36,6 +36,7 @@ use recadero_core::store::seek::Seek;
 use super::generate::Generator;
 use super::incidents::{self, IncidentOp};
 use super::journal::{JournalOp, Parts};
+use super::replays::{self, ReplayOp};
 use super::spill::{self, SpillOp};
 use crate::rig::redis::Redis;
 use crate::store::backends::{ALL_PARTITIONS, EmptyStore};
@@ -105,6 +106,7 @@ pub enum Op {
     Journal(JournalOp),
     Spill(WorkspaceId, EndpointId, SpillOp),
     Incident(IncidentOp),
+    Replay(WorkspaceId, EndpointId, ReplayOp),
 }
 
 /// Parts of results that later operations use.
@@ -154,6 +156,7 @@ impl Subject {
         let result = match op {
             Op::Spill(workspace, endpoint, op) => spill::apply(store, workspace, endpoint, op).await,
             Op::Incident(op) => incidents::apply(store, op).await,
+            Op::Replay(workspace, endpoint, op) => replays::apply(store, workspace, endpoint, op).await,
             Op::Journal(op) => self.parts.apply(store, op).await,
             Op::Pass(span) => {
                 self.fixture.clock.advance(*span);

@@ -243,6 +243,13 @@ impl Generator {
                 ids.into_iter().collect(),
             ));
         }
+        if self.profile == Profile::Replays
+            && self.chance(8)
+            && let Some((workspace, endpoint)) = self.pick_busy_endpoint()
+        {
+            let other = self.recent_event();
+            return Op::Replay(workspace, endpoint, super::replays::generate(&mut self.random, other));
+        }
         if self.profile == Profile::Incidents && self.chance(25) {
             let workspace = self.pick_workspace();
             let endpoint = self.pick_endpoint(&workspace);

@@ -146,7 +146,8 @@ impl Parts {
                 let state = if events.len() % 2 == 0 { ReplayState::Done } else { ReplayState::Running };
                 let filter = ReplayFilter { missed: events.len() % 3 != 0, ..ReplayFilter::default() };
                 let request = ArchivedResend {
-                    events: events.clone(),
+                    // The time tells them from the events of earlier replays.
+                    events: events.iter().map(|event| QueuedEvent { at_ms: 1 + version, ..event.clone() }).collect(),
                     erased_ms: erased_ms + u64::from(!knows_erasures),
                     replay: replay.map(|ahead| Replay {
                         state,

@@ -54,6 +54,15 @@ const GROUPS: &[(&[Profile], &[Change])] = &[
     (&[Profile::Addresses], ADDRESS_BUGS),
     (&[Profile::Spill], SPILL_BUGS),
     (&[Profile::Incidents], INCIDENT_BUGS),
+    (&[Profile::Replays], REPLAY_BUGS),
+];
+
+const REPLAY_BUGS: &[Change] = &[
+    ("if args.replay and not is_next_replay(endpoint, args.replay) then", "if false then"),
+    ("local other_seq = waiting_copy_of(endpoint, event)", "local other_seq = nil"),
+    ("if position == 0 then return is_leased(lane) end", "if position == 0 then return false end"),
+    ("if events[1].resent == 0 then return false end", ""),
+    ("local is_kept = copy.is_kept and", "local is_kept ="),
 ];
 
 const INCIDENT_BUGS: &[Change] = &[
@@ -275,7 +284,7 @@ const BUGS: &[Change] = &[
     ("reversed[i] = front[#front + 1 - i]", "reversed[i] = front[i]"),
     ("DroppedList.resize(endpoint, 1, event.bytes)", "DroppedList.resize(endpoint, 1, 0)"),
     ("if event.seq > highest then", "if highest == 0 then"),
-    ("if #waiting_copies(endpoint, id) > 0 then return true end", ""),
+    ("if waiting then return waiting.seq end", ""),
     ("end_seq = lane, position, seq end", "end_seq = lane, 0, seq end"),
     ("if seq == args.seq then", "if false then"),
     ("waits_for_older_lanes = not Generations.is_oldest(lane)", "waits_for_older_lanes = false"),
@@ -456,7 +465,7 @@ const JOURNAL_BUGS: &[Change] = &[
     (" and read_drop(drop).id == id then", " and false then"),
     ("if not string.find(' ' .. event.unknown,", "if false and string.find(' ' .. event.unknown,"),
     ("has_spilled) and has_texts == 1", "has_spilled) and lane_count > 0"),
-    ("if args.were_missed and policy.archives == 1 then", "if false then"),
+    ("if event.was_missed and policy.archives == 1 then", "if false then"),
 ];
 
 /// Bugs that only maintenance without a sweep shows.

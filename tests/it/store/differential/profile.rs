@@ -39,11 +39,13 @@ pub enum Profile {
     Spill,
     /// Batches and an archive, with pauses, busy hosts and events that have waited in the broker. With odd seeds, backlogs spill.
     Incidents,
+    /// Batches and an archive, with replays whose copies are withdrawn.
+    Replays,
 }
 
 impl Profile {
     /// A run can only be selected by name, or get fresh seeds, if its profile is listed here.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::Plain,
         Self::Visits,
         Self::Batches,
@@ -63,6 +65,7 @@ impl Profile {
         Self::Addresses,
         Self::Spill,
         Self::Incidents,
+        Self::Replays,
     ];
 
     pub fn named(name: &str) -> Option<Self> {
@@ -78,6 +81,7 @@ impl Profile {
             200..300 => Self::ClockSteps,
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
+            740..750 => Self::Replays,
             750..760 => Self::Incidents,
             760..770 => Self::Spill,
             770..780 => Self::Addresses,
@@ -109,6 +113,7 @@ impl Profile {
                 | Self::Moves
                 | Self::Spill
                 | Self::Incidents
+                | Self::Replays
         )
     }
 
@@ -121,7 +126,15 @@ impl Profile {
     }
 
     pub fn has_archive(self) -> bool {
-        matches!(self, Self::Archive | Self::UnbatchedArchive | Self::HealthyArchive | Self::Spill | Self::Incidents)
+        matches!(
+            self,
+            Self::Archive
+                | Self::UnbatchedArchive
+                | Self::HealthyArchive
+                | Self::Spill
+                | Self::Incidents
+                | Self::Replays
+        )
     }
 
     pub fn spills(self, seed: u64) -> bool {

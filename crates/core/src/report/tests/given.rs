@@ -366,6 +366,7 @@ impl Given {
             until: 0,
             gaps: Vec::new(),
             selection: Selection::default(),
+            progress: Default::default(),
         });
         let resent_ms = self.replay.as_ref().unwrap().resent_deliveries_ms();
         self.endpoint.swallowed.iter_mut().for_each(|swallowed| swallowed.record_resend(&resent_ms, NOW));

@@ -1,8 +1,8 @@
 //! How many events a replay adds to the lanes, from the store and from the archive.
 //!
-//! A live event waits behind all that a replay has added, and so does the end of a cancelled replay. So a replay fills the
-//! backlog only to its *window*: as many events as the receiver has taken in the last few seconds. It adds more when half of
-//! them have gone. While the receiver has time to spare, each step doubles the window.
+//! A live event waits behind all that a replay has added. So a replay fills the backlog only to its *window*: as many events as
+//! the receiver has taken in the last few seconds. It adds more when half of them have gone.
+//! While the receiver has time to spare, each step doubles the window.
 //!
 //! Live events use up the window too. If they leave no room, the replay still gets a tenth of what the receiver takes.
 //!
@@ -17,12 +17,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::Replay;
 use crate::process::clock::millis;
 use crate::store::records::Endpoint;
-
-/// A replay of up to this many events is added at once.
-pub const SMALL_REPLAY_EVENTS_MAX: u64 = 200;
 
 /// The time whose deliveries make the window. It is at least this many times as long as a request or a step takes.
 const WINDOW_TIME: Duration = Duration::from_secs(4);
@@ -32,7 +28,7 @@ const WINDOW_ROUND_TRIPS: u32 = 3;
 const WINDOW_PARALLEL_ROUND_TRIPS: u32 = 8;
 
 /// The first window, unless the receiver is known to be slower.
-const FIRST_WINDOW_EVENTS: u64 = 20;
+const FIRST_WINDOW_EVENTS: u64 = 5;
 
 /// This much room is worth a step, even if it is less than half of the window.
 const STEP_EVENTS_ENOUGH: u64 = 200;
@@ -43,11 +39,6 @@ const SHARE_PARTS: u64 = 10;
 /// The bounds of the time before its expiry from which an event does not wait for room.
 const EXPIRY_MARGIN_MIN: Duration = Duration::from_secs(60);
 const EXPIRY_MARGIN_MAX: Duration = Duration::from_secs(3_600);
-
-/// Whether a replay is added without regard to the window. The count of a replay from the archive can be too low.
-pub fn is_small(replay: &Replay) -> bool {
-    replay.matched.max(replay.resent) <= SMALL_REPLAY_EVENTS_MAX
-}
 
 /// The last part of a retention, in milliseconds. Events in it are added without regard to the window, or they could expire.
 pub fn expiry_margin_ms(retention: Duration) -> u64 {

@@ -14,6 +14,7 @@ use crate::ids::EventId;
 use crate::reporting::notice::DropReason;
 use crate::store::event_state::{Fact, Origin};
 use crate::store::history::EventState;
+use crate::store::journal::REPLAY_BACKLOG_MAX;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::{Attempt, ResendFrom};
 
@@ -94,6 +95,16 @@ impl Selection {
             (first <= event.seq).then_some(is_dropped)?
         };
         Some(if is_dropped { ResendFrom::Dropped } else { ResendFrom::Kept })
+    }
+
+    /// How many of its events above a number come before its last kept payload, including that one. Each delivery deletes a kept
+    /// payload, so all of these have to be queued at once. 0 if they are too many for that.
+    pub fn events_through_last_kept(&self, after: u64) -> u64 {
+        let Some(last_kept) = self.runs.iter().rposition(|(_, _, is_dropped)| !is_dropped) else { return 0 };
+        let events_above = |seq: u64| -> u64 {
+            self.runs[..=last_kept].iter().map(|&(first, last, _)| last.saturating_sub(seq.max(first - 1))).sum()
+        };
+        if events_above(0) <= REPLAY_BACKLOG_MAX { events_above(after) } else { 0 }
     }
 
     /// Whether it leaves everything to the filter.

@@ -22,7 +22,7 @@ use recadero_core::store::journal::Record;
 use recadero_core::store::journal::spill::{BacklogRules, DiscardedSpill};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Disabled, DroppedSummary, Endpoint};
-use recadero_core::store::replays::{Replay, ReplayState};
+use recadero_core::store::replays::Replay;
 use recadero_core::store::retrying_lane::RetryingLane;
 
 use super::Operation;
@@ -177,7 +177,7 @@ impl EndpointState {
             oldest_ms: self.oldest_ms(),
             last_attempt: self.attempts_log.last_attempt().cloned(),
             last_test: self.attempts_log.last_test().cloned(),
-            is_replaying: self.replay.as_ref().is_some_and(|replay| replay.state == ReplayState::Running),
+            is_replaying: self.replay.as_ref().is_some_and(Replay::is_active),
             has_retrying_lane: self.lanes.values().any(|lane| self.retry_of(lane, now_ms).is_some()),
             throttling: self.throttling,
             quota_shares: match self.disabled {
@@ -216,20 +216,6 @@ impl EndpointState {
             (false, _) => {}
         }
         was_idle && is_oldest
-    }
-
-    /// Appends an event again that had the number `seq`. Returns its lane if that became ready.
-    pub fn append_again(&mut self, seq: u64, event: &QueuedEvent, operation: &mut Operation<'_>) -> Option<LaneId> {
-        let now_ms = operation.now_ms;
-        let earlier_seq = event.original_seq.filter(|original| *original > 0).unwrap_or(seq);
-        if earlier_seq > 0 {
-            self.record_requeued(earlier_seq, self.last_seq + 1, event, operation);
-        }
-        let lane = self.route().lane(&self.workspace, event.contact);
-        let original_seq = event.original_seq.or(Some(seq));
-        let first_at_ms = event.first_at_ms.or(Some(event.at_ms));
-        let event = QueuedEvent { at_ms: now_ms, resend: true, original_seq, first_at_ms, ..event.clone() };
-        self.append(&lane, event, now_ms).then_some(lane)
     }
 
     /// Records in the journal that an event waits again, with the number `seq`.
@@ -296,6 +282,20 @@ impl EndpointState {
         let notice = Notice { event: Some(event.id.clone()), ..notice };
         let last = self.last_drop_notices.entry(reason).or_default();
         operation.outbox(&self.workspace).record_drop(reason, notice, last);
+        self.write_drop_history(seq, &event, reason, operation);
+        if reason != DropReason::BacklogBytes {
+            self.add_to_dropped_list(seq, event, reason, operation);
+        }
+    }
+
+    /// Adds a drop to the history and to the journal.
+    pub fn write_drop_history(
+        &mut self,
+        seq: u64,
+        event: &QueuedEvent,
+        reason: DropReason,
+        operation: &mut Operation<'_>,
+    ) {
         let past = PastEvent {
             seq,
             id: event.id.clone(),
@@ -311,8 +311,17 @@ impl EndpointState {
         });
         let drop = PastDrop { event: past, is_copy: event.resend };
         push_bounded(&mut self.drops, drop, operation.policy.limits.log_events);
-        let is_kept = reason != DropReason::BacklogBytes && !event.is_erased();
-        if is_kept {
+    }
+
+    /// Keeps a dropped event for resending, unless it was erased.
+    pub fn add_to_dropped_list(
+        &mut self,
+        seq: u64,
+        event: Arc<QueuedEvent>,
+        reason: DropReason,
+        operation: &mut Operation<'_>,
+    ) {
+        if !event.is_erased() {
             self.lose_displaced(seq, &event, operation);
             self.dropped_list.push(seq, event, reason, operation.now_ms);
             while self.dropped_list.count() > operation.policy.limits.dropped_events {
@@ -398,11 +407,6 @@ impl EndpointState {
         kept.filter(|(_, event)| event.id == *id && !event.is_erased())
             .max_by_key(|(seq, _)| **seq)
             .map(|(seq, event)| (*seq, event))
-    }
-
-    /// Whether an event with this id was resent and has not left its lane.
-    pub fn has_resent_event(&self, id: &EventId) -> bool {
-        self.lanes.values().flat_map(Lane::events).any(|(_, event)| event.resend && event.id == *id)
     }
 
     /// The retry of a lane, if its first event has failed in the current retry cycle.

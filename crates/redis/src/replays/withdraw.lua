@@ -1,0 +1,49 @@
+-- Takes resent copies out of their lanes. One bounded step; `ReplayStore::withdraw` has the rules.
+--
+--@flags allow-oom
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal visits
+--@keys workspace key
+--@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops
+--@keys lane queue kept
+--@include dropped/dropped lanes/release lanes/seek scripts/all_lanes
+local endpoint = endpoints[1]
+
+-- Returns the lane and the position of the waiting event with this number, or nil.
+local function find(seq)
+  for _, lane in ipairs(endpoint.lanes) do
+    local position, found = first_from(lane, seq)
+    if found == seq then return lane, position end
+  end
+end
+
+local function may_be_in_request(lane, position)
+  if position == 0 then return is_leased(lane) end
+  return position <= lane.followers
+end
+
+local function withdraw(copy)
+  local lane, position = find(copy.seq)
+  if not lane or may_be_in_request(lane, position) then return false end
+  local events = {read_metadata(waiting_metadata(lane, position))}
+  if events[1].resent == 0 then return false end
+  local waits_for_retry = position == 0 and lane.is_tried ~= 0 and lane.state ~= HELD and lane.due_ms > now
+  local is_kept = copy.is_kept and not is_erased(events[1])
+  Dropped.remove_at(lane, position, events, is_kept)
+  Dropped.write_history(endpoint, events, copy.reason)
+  if is_kept then Dropped.add_entries(endpoint, events, copy.reason) else release_bodies(endpoint.workspace.partition, events) end
+  if lane.waiting_events == 0 then
+    set_state(lane, IDLE)
+  elseif waits_for_retry then
+    set_state(lane, READY, now)
+  end
+  return true
+end
+
+-- A damaged list would lose the events.
+DroppedList.sizes(endpoint)
+local withdrawn = 0
+for _, copy in ipairs(args.copies) do
+  if withdraw(copy) then withdrawn = withdrawn + 1 end
+end
+save_and_release()
+return withdraw_reply{withdrawn = withdrawn}
