@@ -34,6 +34,8 @@ module.exports = (shared) => describe("event states", { concurrency: false }, ()
             RECADERO_PRESET: "general",
             RECADERO_RETRY_DELAYS: "10ms,10ms,10ms",
             RECADERO_RECOVERY: "1s,1h",
+            // Events may wait longer than the archive keeps them, so the backlog stays in Redis and drops at its limit.
+            RECADERO_ARCHIVE_RETENTION: "2d",
             RECADERO_BACKLOG_MAX_EVENTS: "2",
             RECADERO_DROPPED_MAX_EVENTS: "1",
         });

@@ -86,7 +86,6 @@ const SUBJECTS: [&[Listed]; 18] = [
     crate::journal::scripts::ALL,
     crate::lease::scripts::ALL,
     crate::maintenance::scripts::ALL,
-    crate::membership::interventions::scripts::ALL,
     crate::membership::scripts::ALL,
     crate::migrate::scripts::ALL,
     crate::outbox::scripts::ALL,

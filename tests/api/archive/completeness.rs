@@ -101,6 +101,8 @@ async fn a_lost_file_hides_what_its_erasures_may_cover_until_the_operator_accept
     it.delete("/v1/workspaces/acme/contacts/of-h0-0/data").await;
     let (name, _) = it.objects().await.remove(2);
     it.delete_object(&name).await;
+    // The erasure has read the file for its receipt.
+    it.restart().await;
     assert_eq!(ids(&it.all(EVENTS).await), ["h3-0"]);
 
     assert!(!it.try_export().await.1);

@@ -1,7 +1,5 @@
 //! The pause, the recalls and the busy hosts, as JSON in the field `interventions` of `meta`.
 
-pub(crate) mod scripts;
-
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -11,7 +9,7 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::interventions::{InterventionStore, Interventions};
 
-use self::scripts::{PutInterventions, ReadInterventions, StoredInterventions};
+use super::scripts::{InterventionsReply, PutInterventions, ReadInterventions};
 use crate::RedisStore;
 use crate::connection::reply::corrupt;
 use crate::scripts::arguments::Key;
@@ -43,7 +41,7 @@ impl InterventionStore for RedisStore {
 
     async fn read_interventions(&self) -> Result<(Arc<Interventions>, u64)> {
         let call = self.call(&ReadInterventions { meta: Key(self.keys.meta()) });
-        let StoredInterventions { now_ms, record } =
+        let InterventionsReply { now_ms, record } =
             self.timed(StoreOperation::Interventions, self.connections.run(&call)).await?;
         Ok((self.known_interventions.update(record)?, now_ms))
     }

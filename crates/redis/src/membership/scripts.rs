@@ -1,4 +1,4 @@
-//! The scripts by which processes show that they are alive.
+//! The scripts by which processes show that they are alive, and learn the orders of an operator.
 
 use redis::Value;
 
@@ -27,6 +27,18 @@ declare_scripts! {
         partitions: Digits,
         has_archive: bool,
     } -> RegistrationReply;
+
+    ReadInterventions = "read_interventions" {
+        meta: Key,
+    } -> InterventionsReply;
+
+    /// Returns whether the store has this record.
+    PutInterventions = "put_interventions" {
+        meta: Key,
+        version: u64,
+        /// As JSON.
+        record: String,
+    } -> bool;
 }
 
 replies! {
@@ -38,5 +50,11 @@ replies! {
         processes: Vec<String>,
         /// The field `interventions`, or empty.
         interventions: String,
+    }
+
+    struct InterventionsReply {
+        now_ms: u64,
+        /// Empty if there is none.
+        record: String,
     }
 }

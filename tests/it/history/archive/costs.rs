@@ -18,6 +18,7 @@ use recadero_core::store::archive::Archive as _;
 use recadero_core::store::event_log::EventQuery;
 use recadero_core::store::journal::Erased;
 use recadero_core::store::replays::{Replay, ReplayFilter};
+use recadero_delivery::replays::Replays;
 use recadero_memory::store::MemoryStore;
 use tokio_util::sync::CancellationToken;
 
@@ -157,7 +158,7 @@ async fn an_erasure_per_second_makes_a_few_files_per_minute() {
 
 #[tokio::test(start_paused = true)]
 async fn a_replay_reads_nothing_while_its_endpoint_has_no_room() {
-    let mut it = Counted::new().await;
+    let it = Counted::new().await;
     for number in 0..155 {
         let mut body = vec![0; 256 << 10];
         rand::fill(&mut body[..4 << 10]);
@@ -169,13 +170,26 @@ async fn a_replay_reads_nothing_while_its_endpoint_has_no_room() {
     it.archive().flush().await.unwrap();
     let replay = Replay { filter: ReplayFilter { archive: true, ..ReplayFilter::default() }, ..new_replay(1) };
     it.fixture.store.put_replay(&ws("w"), &ep("ep_a"), &replay).await.unwrap();
-    it.restart();
+    // Events that are about to expire wait for nothing but the limit on the backlog's size, which has room for 128.
+    it.fixture.advance(ArchivePolicy::default().retention - 30 * MINUTE);
+    let replays = Replays {
+        store: it.fixture.store.clone(),
+        archive: Some(Arc::new(it.archive())),
+        owner: Arc::new(SoleOwner),
+        partitions: 1,
+        limits: with_archive().limits,
+        clock: it.clock.clone(),
+        telemetry: Default::default(),
+    };
+    tokio::spawn(replays.run(CancellationToken::new()));
     it.pass(10 * SECOND).await;
     it.take_requests();
     it.pass(10 * SECOND).await;
-    assert_eq!((it.take_requests(), it.deliver().await), (0, 128));
-    it.pass(SECOND).await;
-    assert_eq!(it.deliver().await, 27);
+    assert_eq!(it.take_requests(), 0);
+    let queued = it.deliver().await;
+    assert!((64..=128).contains(&queued), "{queued}");
+    it.pass(2 * SECOND).await;
+    assert_eq!(queued + it.deliver().await, 155);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,5 +1,0 @@
--- Reads the record of interventions, and the time.
---
---@flags no-writes
---@include scripts/time
-return stored_interventions{now_ms = now_text, record = redis.call('HGET', args.meta, 'interventions')}
