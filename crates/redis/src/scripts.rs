@@ -75,7 +75,7 @@ pub(crate) struct Declarations {
 /// The name of a script's file, and the script.
 pub(crate) type Listed = (&'static str, fn() -> &'static Script);
 
-const SUBJECTS: [&[Listed]; 18] = [
+const SUBJECTS: [&[Listed]; 17] = [
     crate::admin::scripts::ALL,
     crate::append::scripts::ALL,
     crate::audit::scripts::ALL,

@@ -239,20 +239,20 @@ async fn rest(client: &Client, recovered: &Record) -> anyhow::Result<Rest> {
     let workspace = WorkspaceId::trusted(recovered.text("workspace"));
     let path = endpoint_path(&workspace, &EndpointId::trusted(recovered.text("endpoint")));
     // The replay comes first, because its events move into the backlog.
-    let mut replaying = 0;
+    let mut not_queued = None;
     if recovered.value("replayed") != 0 {
         let replay = client.get(&format!("{path}/replay")).await?;
         if replay.text("state") == "running" {
             let [matched, resent] = ["matched", "resent"].map(|name| replay.value(name).as_u64().unwrap_or_default());
-            replaying = matched.saturating_sub(resent).max(1);
+            not_queued = Some(matched.saturating_sub(resent));
         }
     }
     let endpoint = client.get(&path).await?;
     let waiting = endpoint.value("backlog")["events"].as_u64().unwrap_or_default();
     Ok(if endpoint.text("status") != "enabled" {
         Rest::Failing
-    } else if waiting + replaying > 0 {
-        Rest::Events(waiting + replaying)
+    } else if waiting > 0 || not_queued.is_some() {
+        Rest::Events(waiting + not_queued.unwrap_or_default())
     } else if endpoint.value("report")["state"] == "failing" {
         Rest::Failing
     } else {

@@ -105,6 +105,6 @@ async fn the_owner_of_an_endpoint_on_a_busy_host_is_not_advised_to_set_a_rate() 
     it.run(&format!("hosts recover 127.0.0.1:{} --since 1h", host.port())).await;
     let is_left_alone = |report: &Value| report["state"] == "limited" && report["next_step"].is_null();
     it.service.until_endpoint(&endpoints[0], "it is limited", |shown| is_left_alone(&shown["report"])).await;
-    let shown = it.service.get_endpoint(&endpoints[0]).await.to_string();
+    let shown = it.service.get_endpoint(&endpoints[0]).await["report"].to_string();
     assert!(shown.contains("You do not need to do anything") && !shown.contains("maximum rate"), "{shown}");
 }

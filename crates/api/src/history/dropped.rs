@@ -159,7 +159,7 @@ pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Resul
 /// Resends all events that were dropped in a time span, in their original order, and returns their number. This starts a
 /// replay, which adds them to the ends of their lanes a few at a time. You can follow and cancel it like any other.
 ///
-/// It is safe to repeat the request. While its replay runs, the number is then 0.
+/// It is safe to repeat the request. While its replay runs, the answer is then 0, or 409 if further events were dropped.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/recover",
@@ -213,12 +213,12 @@ impl Service {
         span_ms: Range<u64>,
     ) -> Result<u64, Problem> {
         let running = self.find_replay(workspace, endpoint).await?.filter(Replay::has_more_to_queue);
-        let running_span_ms = running.and_then(|replay| replay.filter.dropped_ms);
-        if running_span_ms.is_some_and(|running| running.start <= span_ms.start && span_ms.end <= running.end) {
-            return Ok(0);
-        }
+        let covers_span = |span: &Range<u64>| span.start <= span_ms.start && span_ms.end <= span.end;
+        let earlier = running.filter(|replay| replay.filter.dropped_ms.as_ref().is_some_and(covers_span));
+        // A repeated request finds only the events that the first one has yet to queue.
+        let promised = earlier.map_or(0, |replay| replay.matched.saturating_sub(replay.resent));
         let filter = ReplayFilter { dropped: Some(true), dropped_ms: Some(span_ms), ..ReplayFilter::default() };
-        if self.history(workspace).plan_from(endpoint, &filter).await?.events == 0 {
+        if self.history(workspace).plan_from(endpoint, &filter).await?.events <= promised {
             return Ok(0);
         }
         Ok(self.start_replay(workspace, endpoint, &IdempotencyKey(None), filter).await?.matched)

@@ -330,7 +330,7 @@ pub async fn cancel(State(service): State<Arc<Service>>, at: EndpointPath) -> Re
 }
 
 /// The error for a replay that cannot start beside this one.
-fn already_running(running: Option<&Replay>) -> Problem {
+pub(crate) fn already_running(running: Option<&Replay>) -> Problem {
     let Counts { delivered, waiting, failed, .. } = running.map(Replay::counts).unwrap_or_default();
     let detail = format!(
         "a replay of this endpoint is running ({delivered} delivered, {waiting} waiting, {failed} failed); cancel it or wait for its end"

@@ -234,13 +234,13 @@ impl Service {
     /// The number of events that wait in RabbitMQ, if that is known. Its count leaves out those that a router has taken.
     async fn waiting_in_broker(&self) -> Option<u64> {
         let count = async {
-            // One that fails may hold events. One that has just started says within seconds that it works.
-            while self.census().is_some_and(|census| census.of(Role::Router).failing > 0) {
-                tokio::time::sleep(CENSUS_INTERVAL).await;
-            }
             let mut waiting = 0;
             for queue in 0..self.broker.queues() {
                 waiting += self.broker.queue_depth(queue).await.ok()??.ready;
+            }
+            // A router that fails may hold events. One that has just started says within seconds that it works.
+            while waiting == 0 && self.census().is_some_and(|census| census.of(Role::Router).failing > 0) {
+                tokio::time::sleep(CENSUS_INTERVAL).await;
             }
             Some(waiting)
         };

@@ -15,12 +15,13 @@ use recadero_core::reporting::notice::DisableReason;
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::interventions::BUSY_HOSTS_MAX;
 use recadero_core::store::records::Endpoint;
-use recadero_core::store::replays::{ReplayFilter, ReplayState};
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::auth::Admin;
 use crate::endpoints::Backlog;
+use crate::history::replays::already_running;
 use crate::request::body::Body;
 use crate::request::idempotency::IdempotencyKey;
 use crate::request::path::HostPath;
@@ -230,9 +231,11 @@ impl Service {
             ..ReplayFilter::default()
         };
         let running = self.find_replay(workspace, id).await?.filter(|replay| replay.state == ReplayState::Running);
-        if running.is_some_and(|it| {
-            it.filter.dropped == Some(true) && it.filter.exclude_discarded && it.filter.takes_any_event()
-        }) {
+        let sends_all = |it: &Replay| {
+            let is_own = it.filter.dropped == Some(true) && it.filter.exclude_discarded && it.filter.takes_any_event();
+            is_own && it.counts().failed == 0
+        };
+        if running.as_ref().is_some_and(sends_all) {
             // The recovery is repeated, and the replay of its last run has not ended.
             view.left = 0;
             return Ok(());
@@ -243,6 +246,9 @@ impl Service {
             self.history(workspace).plan_from(id, &filter).await?
         };
         let has_events = plan.events > 0 || plan.is_estimate();
+        if has_events && running.is_some() {
+            return Err(already_running(running.as_ref()));
+        }
         filter = plan.filter;
         if is_dry_run {
             view.replayed = plan.events.saturating_sub(view.restored);
