@@ -103,6 +103,8 @@ async fn the_metrics_count_deliverable_events_and_those_in_rabbitmq() {
     for number in 1..=3 {
         service.publisher.event("message.sent", "acme", &format!("e{number}"), b"{}").await;
     }
+    let is_measured = async || service.process.metrics().await.contains("recadero_backlog_events{");
+    until("the backlog is measured", TIMEOUT, is_measured).await;
     let backlog =
         async |status: &str| metric(&service.process, &format!("recadero_backlog_events{{status=\"{status}\"}}")).await;
     until("the events are counted as those of a disabled endpoint", TIMEOUT, async || {

@@ -34,8 +34,9 @@ pub async fn delivered_ids(receiver: &Receiver, count: usize) -> Vec<String> {
 }
 
 pub async fn until_metric(service: &Service, series: &str, value: usize) {
-    until(&format!("{series} is {value}"), TIMEOUT, async || metric(&service.process, series).await == value as f64)
-        .await;
+    // A gauge is absent until it is measured.
+    let line = format!("{series} {value}");
+    until(&line, TIMEOUT, async || service.process.metrics().await.lines().any(|it| it == line)).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
