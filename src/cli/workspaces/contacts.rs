@@ -84,6 +84,12 @@ async fn erase(options: Erase) -> anyhow::Result<()> {
     }
     let contact = options.contact.or_else(|| Some(found.as_ref()?.text("reference"))).context("no contact")?;
     let path = format!("{workspace}/contacts/{}", path_segment(&contact));
+    if options.yes && found.as_ref().is_some_and(|found| found.value("has_other_id") == true) {
+        bail!(
+            "this event was published with another id than that of its person, so others' events may have it too; name the \
+             contact's id, or leave out --yes"
+        );
+    }
     if !options.yes {
         output::require_terminal()?;
         if found.is_none() {
@@ -123,6 +129,10 @@ fn ask(workspace: &WorkspaceId, whom: &str, found: Option<&Record>) -> anyhow::R
         );
     } else if found["has_other_id"] == true {
         eprintln!("warning: these events were published with another id than that of their person, who may have more");
+    } else if person.is_null() {
+        eprintln!(
+            "warning: no person is known for this id; if it is that of an order, the person may have more events"
+        );
     }
     let whom = output::printable(person["name"].as_str().unwrap_or(whom));
     output::confirm(&format!("Erase the data of {whom} in {workspace}? This cannot be undone."))

@@ -155,6 +155,10 @@ async fn an_event_that_was_published_for_an_order_leads_to_that_order_and_says_s
     assert_eq!(json!([contact["person"], contact["has_other_id"]]), json!([null, true]));
     let question = Browser::of(&it, "acme", false).await.get(&format!("{ERASE}?event=paid")).await.text;
     assert!(question.contains("the contact of event paid?") && question.contains("under another ID"), "{question}");
+    it.append_for(&endpoint, 0, "nameless", Some("order-2"), "{}").await;
+    let question = Browser::of(&it, "acme", false).await.get(&format!("{ERASE}?event=nameless")).await.text;
+    assert!(question.contains("We cannot show whom these events are about"), "{question}");
+    it.delete(&format!("{CONTACTS}/order-2/data")).await;
     let data = format!("{CONTACTS}/{}/data", contact["reference"].as_str().unwrap());
     for matched in [true, false] {
         assert_eq!(it.delete(&data).await.body["matched"], matched);

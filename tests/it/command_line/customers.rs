@@ -202,6 +202,13 @@ async fn an_erasure_asks_with_the_name_and_prints_what_it_has_erased() {
     assert!(printed(&dev, "contacts erase --workspace acme a/7 --yes").await.contains("nothing matched"));
     let (status, erased) = answered(&dev, "contacts erase --workspace acme --event e3", "y").await;
     assert!(status == 0 && erased.contains("data of Bo in acme?") && erased.contains(" erased\n"), "{erased}");
+
+    let event = json!({"event_type": "message.sent", "event_id": "e4", "contact": {"id": 9}});
+    call(&dev, "POST", "/v1/workspaces/acme/events?contact_id=shop-1", event).await;
+    let is_stored = async || dev.api("GET", "/v1/workspaces/acme/events/e4", None).await.0 == 200;
+    until("the event is stored", TIMEOUT, is_stored).await;
+    let (status, refused) = run_as(&dev, ADMIN_TOKEN, "contacts erase --workspace acme --event e4 --yes").await;
+    assert!(status == 1 && refused.contains("another id than that of its person"), "{refused}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -46,7 +46,7 @@ pub struct TrialView {
     /// The last events of the type, newest first, at most 50.
     data: Vec<TriedEvent>,
     /// Values of the events of the type that the endpoint's conditions have excluded in the last 24 hours, by path. Such events
-    /// cannot be tried. Only a few values of the message type, channel, sender and tag, and of who closed a conversation, are known.
+    /// cannot be tried. Only a few values of the message type, channel and sender, and of who closed a conversation, are known.
     excluded_values: BTreeMap<String, Vec<String>>,
 }
 

@@ -42,7 +42,7 @@ pub struct ContactView {
     pub has_events: Option<bool>,
     /// The `contact` in the payload of one of these events. Null if no such payload is kept.
     pub person: Option<Person>,
-    /// Whether the events were published with a `contact_id` that is not the id, address or number of the `contact` in their
+    /// Whether some events were published with a `contact_id` that is not the id, address or number of the `contact` in their
     /// payload, such as that of an order. The erasure then covers the events with that id, and not those of the person.
     pub has_other_id: bool,
 }
@@ -209,10 +209,9 @@ impl Service {
         view.person = events.iter().filter_map(Person::of).min_by_key(|person| person.name.is_none());
         if view.person.is_some() {
             self.record_search(workspace, reader).await;
-        } else {
-            let is_of_other = |event: &QueuedEvent| Contact::of(&event.body).is_some_and(|it| has_other_id(event, &it));
-            view.has_other_id = events.iter().any(is_of_other);
         }
+        let is_of_other = |event: &QueuedEvent| Contact::of(&event.body).is_some_and(|it| has_other_id(event, &it));
+        view.has_other_id = events.iter().any(is_of_other);
         view
     }
 }

@@ -401,7 +401,7 @@ async fn moving_question(service: &Service, page: &Page, workspace: &WorkspaceId
     let current = service.endpoint_for(page.url_access(), workspace, &id).await.ok()?.config;
     // An earlier answer was about another URL.
     let fields = Fields { move_answer: None, ..Fields::from_form(&service.event_types, form) };
-    Question::of(page.texts, &fields, &current)
+    Question::of(page.texts, &service.event_types, &fields, &current)
 }
 
 async fn show_options(
@@ -460,7 +460,7 @@ async fn show_edit_form(
     let (action, cancel) = (format!("{path}/edit"), format!("{}{back}", page.base()));
     let digests = merge::digests(&service.event_types, &Fields::from_config(&service.event_types, current));
     let key = FormKey::Version { endpoint: at.endpoint.clone(), version: current.version, digests };
-    let moving = Question::of(page.texts, &fields, current);
+    let moving = Question::of(page.texts, &service.event_types, &fields, current);
     show_form(service, page, &at.workspace, title, (action, cancel), key, fields, moving, refusal).await
 }
 

@@ -11,7 +11,7 @@ use crate::ids::EventType;
 /// The longest value that is kept, in bytes.
 const VALUE_BYTES_MAX: usize = 60;
 
-/// A field of built-in events that has few values, none of which names a person.
+/// A field of built-in events that has few values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CategoryField {
     MessageType,
@@ -52,7 +52,7 @@ impl CategoryField {
 }
 
 impl Category {
-    /// The categories of an event. A value that is long or has control characters is left out.
+    /// The categories of an event. A value that is long or has control characters is left out. So is a tag, which people type.
     pub fn of_event(event_type: &EventType, body: &[u8]) -> Vec<Self> {
         let content = Content::new(std::str::from_utf8(body).unwrap_or("{}"));
         let category = |field: &CategoryField| {
@@ -60,7 +60,8 @@ impl Category {
             let is_word = (1..=VALUE_BYTES_MAX).contains(&value.len()) && !value.contains(char::is_control);
             is_word.then(|| Self { event_type: event_type.clone(), field: *field, value: value.to_owned() })
         };
-        CategoryField::of_type(event_type.as_str()).iter().filter_map(category).collect()
+        let fields = CategoryField::of_type(event_type.as_str()).iter().filter(|field| **field != CategoryField::Tag);
+        fields.filter_map(category).collect()
     }
 
     /// The category as it is stored, such as `message.sent channel.source telegram`.

@@ -46,6 +46,12 @@ texts! {
             es: "No hemos encontrado ningún evento con este ID, aunque no hemos podido comprobarlos todos. Aquí no sirve \
                  un nombre ni un teléfono.",
         }
+        no_person {
+            en: "We cannot show whom these events are about. We erase the events that were published under the same ID, which can \
+                 be that of an order. Search for the person afterwards, to see whether any are left.",
+            es: "No podemos mostrar a quién se refieren estos eventos. Eliminaremos los que se publicaron con el mismo ID, que \
+                 puede ser el de un pedido. Después, busca a la persona para ver si queda alguno.",
+        }
         other_id {
             en: "These events were published under another ID than that of the person in their body, such as that of an \
                  order. We erase all events with that ID. Search for the person afterwards, to see whether any are left.",

@@ -6,6 +6,7 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::Errors;
 use recadero_api::endpoints::destination::MovingCredentials;
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::store::records::Config;
 
 use super::fields::Fields;
@@ -44,8 +45,8 @@ impl HtmlSafe for Question {}
 
 impl Question {
     /// `None` if the form would move no credentials.
-    pub fn of(texts: &'static Texts, fields: &Fields, current: &Config) -> Option<Self> {
-        let patch = fields.to_patch(&Fields::default(), false, &mut Errors::default());
+    pub fn of(texts: &'static Texts, types: &EventTypes, fields: &Fields, current: &Config) -> Option<Self> {
+        let patch = fields.to_patch(&Fields::from_config(types, current), false, &mut Errors::default());
         let MovingCredentials { origin, headers: mut names, has_auth } = patch.moving_credentials(current)?;
         if has_auth {
             names.insert(0, texts.auth.title.to_owned());
