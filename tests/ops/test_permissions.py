@@ -93,6 +93,7 @@ class Permissions(unittest.TestCase):
         run("deliveries", "resume", **api)
         run("recalls", "list", **api)
         run("hosts", "list", **api)
+        self.assertIn("nothing", run("contacts", "erase", "--workspace", "demo", "nobody", "--yes", **api))
         run("archive", "clean")
         run("health")
         run("doctor", "--management-url", site.url("management"), RECADERO_NAME_SERVERS=start_name_server())

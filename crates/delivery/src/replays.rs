@@ -1,7 +1,7 @@
 //! Drives replays: keeps a few seconds of copies in the lanes, counts how they end, and withdraws them after a stop.
 //!
-//! A process finds the running replays of its partitions, and gives each a [`Feed`] in a task of its own. A feed decides how many
-//! events to add, and a [source](ReplaySource) finds them: the [store](stored) or the archive.
+//! A process finds the running replays of its partitions, and gives each a `Feed` in a task of its own. A feed decides how many
+//! events to add, and a [source](ReplaySource) finds them: the store or the archive.
 //!
 //! All that matters is in the replay's record, and each write checks its version. So a feed can end at any moment, and two
 //! processes can have one for the same replay.
