@@ -256,7 +256,7 @@ bugs! {
     spill_lost_in_silence SpillLostInSilence 900_000_003,
     failure_proves_loss FailureProvesLoss 900_000_000,
     refills_erased RefillsErased 900_000_003,
-    pause_ignored PauseIgnored 950_000_000,
+    pause_ignored PauseIgnored 950_000_417,
     recall_misses_copies RecallMissesCopies 950_000_000,
     recalled_batch_member RecalledBatchMember 950_000_000,
     recalls_all_workspaces RecallsAllWorkspaces 950_000_000,
