@@ -244,6 +244,11 @@ pub fn encoded(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
+/// The id of an event or a contact as a segment of a path.
+pub fn path_segment(id: &str) -> String {
+    recadero_api::request::segment::protect(id).unwrap_or_else(|| encoded(id))
+}
+
 /// Adds the parameters that have a value to a path.
 pub fn with_query(path: &str, parameters: &[(&str, Option<String>)]) -> String {
     let pairs = parameters.iter().filter_map(|(name, value)| Some(format!("{name}={}", encoded(value.as_ref()?))));

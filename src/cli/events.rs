@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::bail;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use recadero_api::request::segment;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::parsing::search_term::{SearchTerm, TERM_CHARS_MAX};
 use recadero_core::process::clock::rfc3339;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-use super::client::{Api, Client, PAGE_SIZE, Record, Refusal, encoded, endpoint_path, with_query, workspace_path};
+use super::client::{Api, Client, PAGE_SIZE, Record, Refusal, endpoint_path, path_segment, with_query, workspace_path};
 use super::incidents::recalls;
 use super::output::{self, count, text};
 use super::progress::Progress;
@@ -139,7 +138,7 @@ impl Target {
     fn path(&self, endpoint: Option<&EndpointId>) -> String {
         let owner = endpoint.map_or_else(|| workspace_path(&self.workspace), |id| endpoint_path(&self.workspace, id));
         let id = self.event.as_str();
-        format!("{owner}/events/{}", segment::protect(id).unwrap_or_else(|| encoded(id)))
+        format!("{owner}/events/{}", path_segment(id))
     }
 
     /// Reads today's URL and status of an endpoint. They are empty if the token may not read it.

@@ -3,12 +3,11 @@
 //! The person is named only in the question. A script's output often ends in a log, which no erasure reaches.
 
 use anyhow::{Context, bail};
-use recadero_api::request::segment;
 use recadero_core::ids::{EventId, WorkspaceId};
 use reqwest::StatusCode;
 use serde_json::Value;
 
-use crate::cli::client::{Api, Client, Record, Refusal, encoded, with_query, workspace_path};
+use crate::cli::client::{Api, Client, Record, Refusal, path_segment, with_query, workspace_path};
 use crate::cli::events::event_id;
 use crate::cli::output::{self, text};
 use crate::input::flags::{self, Trimmed};
@@ -105,10 +104,6 @@ async fn erase(options: Erase) -> anyhow::Result<()> {
         client.warn_if_unknown(&options.workspace).await;
     }
     report(&receipt, options.json)
-}
-
-fn path_segment(id: &str) -> String {
-    segment::protect(id).unwrap_or_else(|| encoded(id))
 }
 
 /// Returns `None` if the token may not read payloads.

@@ -229,12 +229,7 @@ impl Service {
     pub async fn resend_if_dropped(&self, at: &EventPath) -> Result<Option<Endpoint>, Problem> {
         let endpoint = self.entitled_endpoint(UrlAccess::MASKED, &at.workspace, &at.endpoint).await?;
         self.require_not_recalled(&at.workspace, &at.endpoint, &at.event).await?;
-        let events = std::slice::from_ref(&at.event);
-        let result = self.store.resend(&at.workspace, &at.endpoint, ResendFrom::Dropped, events).await?;
-        if result.is_spilled {
-            return Err(Problem::resend_must_wait());
-        }
-        if result.done != [true] {
+        if !self.resend_stored(&at.workspace, &at.endpoint, &at.event, &[ResendFrom::Dropped]).await? {
             audit::describe_void();
             return Ok(None);
         }

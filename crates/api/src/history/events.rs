@@ -291,7 +291,7 @@ impl Service {
     }
 
     /// Resends a finished or dropped event. Returns whether the store has it.
-    async fn resend_stored(
+    pub(super) async fn resend_stored(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,

@@ -4,13 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, bail};
 use futures_util::{StreamExt, stream};
-use recadero_api::request::segment;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use reqwest::StatusCode;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::cli::client::{Client, Record, Refusal, encoded, endpoint_path, with_query, workspace_path};
+use crate::cli::client::{Client, Record, Refusal, endpoint_path, path_segment, with_query, workspace_path};
 use crate::cli::output::{self, count, text};
 use crate::cli::progress::Progress;
 
@@ -39,7 +38,7 @@ impl Delivery {
     }
 
     pub fn path(&self) -> String {
-        format!("{}/events/{}", endpoint_path(&self.workspace, &self.endpoint), event_segment(&self.event_id))
+        format!("{}/events/{}", endpoint_path(&self.workspace, &self.endpoint), path_segment(&self.event_id))
     }
 }
 
@@ -90,7 +89,7 @@ impl Deliveries {
                 found.is_incomplete |= page.is_incomplete();
                 for mut event in page.records {
                     if event.value("has_more_deliveries") == true {
-                        event = client.get(&format!("{log}/{}", event_segment(&event.text("event_id")))).await?;
+                        event = client.get(&format!("{log}/{}", path_segment(&event.text("event_id")))).await?;
                     }
                     found.add(&workspace, &event);
                 }
@@ -159,8 +158,4 @@ impl Deliveries {
         }
         Ok(())
     }
-}
-
-fn event_segment(id: &str) -> String {
-    segment::protect(id).unwrap_or_else(|| encoded(id))
 }
