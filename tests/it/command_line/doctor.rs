@@ -263,7 +263,8 @@ async fn what_is_wrong_with_rabbitmq_is_named() {
     cluster.ctl(0, &["set_vm_memory_high_watermark", "absolute", "10MB"]).await;
     until("the statistics show the policy", TIMEOUT, async || {
         let findings = diagnose_url(&url.replace("guest:guest", "low:low"), "true").await.1;
-        let has_policy = findings.iter().any(|finding| finding.contains("sets message-ttl"));
+        // Each queue reports its statistics at its own time.
+        let has_policy = findings.iter().filter(|finding| finding.contains("sets message-ttl")).count() == 2;
         if has_policy {
             for words in [
                 &["problem rabbitmq the policy short sets message-ttl for the queue recadero.events.0"][..],
