@@ -161,6 +161,7 @@ fn lease(endpoint: &str, version: u64, url: &str, certificate: &ClientCertificat
         resend: false,
         original_seq: None,
         first_at_ms: None,
+        former_drop: None,
         body: Bytes::from_static(b"{}"),
     };
     Lease {

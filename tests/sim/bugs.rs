@@ -941,8 +941,14 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::WithdrawnCopyLost,
         file: "crates/memory/src/store/state/copies.rs",
-        correct: "reason.is_resendable()",
-        wrong: "!reason.is_resendable()",
+        correct: "if let Some(former) = event.former_drop {",
+        wrong: "if let Some(former) = event.former_drop.filter(|_| false) {",
+    },
+    Patch {
+        bug: Bug::WithdrawnCopyLosesPlace,
+        file: "crates/memory/src/store/state/copies.rs",
+        correct: "self.add_to_dropped_list(former.seq,",
+        wrong: "self.add_to_dropped_list(copy.seq,",
     },
     Patch {
         bug: Bug::FollowerSkipsFiles,

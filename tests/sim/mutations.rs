@@ -261,6 +261,7 @@ bugs! {
     recalled_batch_member RecalledBatchMember 950_000_000,
     recalls_all_workspaces RecallsAllWorkspaces 950_000_000,
     withdrawn_copy_lost WithdrawnCopyLost 960_000_000,
+    withdrawn_copy_loses_place WithdrawnCopyLosesPlace 960_000_000,
     follower_skips_files FollowerSkipsFiles 600_000_000,
     no_stored_witnesses NoStoredWitnesses 700_000_002,
     postponed_for_ever PostponedForEver 700_000_000,

@@ -299,6 +299,8 @@ pub enum Bug {
     RecallsAllWorkspaces,
     /// The withdrawn copy of a dropped event does not return to the dropped list.
     WithdrawnCopyLost,
+    /// It returns there under its own number, behind newer events.
+    WithdrawnCopyLosesPlace,
 }
 
 #[cfg(feature = "testing")]

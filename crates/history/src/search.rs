@@ -267,6 +267,7 @@ fn new_row(id: EventId, event_type: EventType, at_ms: u64) -> LoggedEvent {
         resend: false,
         original_seq: None,
         first_at_ms: None,
+        former_drop: None,
     };
     LoggedEvent { event, deliveries: Vec::new(), has_more_deliveries: false, is_incomplete: false }
 }

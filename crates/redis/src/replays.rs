@@ -156,11 +156,7 @@ impl RedisStore {
 }
 
 fn withdrawn_copy(copy: &QueuedCopy) -> WithdrawnCopy {
-    WithdrawnCopy {
-        seq: copy.seq,
-        reason: copy.dropped.unwrap_or(DropReason::Discarded).as_str().to_owned(),
-        is_kept: copy.dropped.is_some_and(DropReason::is_resendable),
-    }
+    WithdrawnCopy { seq: copy.seq, reason: copy.dropped.unwrap_or(DropReason::Discarded).as_str().to_owned() }
 }
 
 fn stored_copy(metadata: &[u8], dropped: Option<(DropReason, u64)>) -> Result<StoredCopy> {

@@ -10,10 +10,10 @@ use futures_util::{StreamExt, stream};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::process::clock::rfc3339;
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use self::deliveries::{Deliveries, Delivery};
-use crate::cli::client::{Api, Client, Record, Refusal, encoded};
+use self::deliveries::Deliveries;
+use crate::cli::client::{Api, Client, Record, Refusal, encoded, endpoint_path};
 use crate::cli::output::{self, count, printable, text};
 use crate::cli::progress::Progress;
 use crate::input::flags::{self, Trimmed};
@@ -88,8 +88,8 @@ struct List {
 
 /// Undo a recall, and send what it has withdrawn
 ///
-/// The events that still wait keep their place. Those that were skipped are resent, and arrive after newer ones. Finding them needs an
-/// archive. If some cannot be resent, it says why, and the status is 1. It is safe to repeat, and needs an admin token.
+/// The events that still wait keep their place. A replay at each endpoint resends those that were skipped, after newer ones. That
+/// needs an archive. If some cannot be resent, it says why, and the status is 1. It is safe to repeat, and needs an admin token.
 #[derive(clap::Args, Clone)]
 struct Undo {
     /// Id of the recall
@@ -174,22 +174,31 @@ async fn undo(options: Undo) -> anyhow::Result<()> {
     eprintln!("the recall is undone, and its waiting events are sent; looking for those that were skipped");
     tokio::time::sleep(TAKES_EFFECT_WITHIN).await;
     let found = Deliveries::of(&client, &recall).await?;
-    let mut by_endpoint = BTreeMap::<_, Vec<_>>::new();
+    let mut by_endpoint = BTreeMap::<String, usize>::new();
     for delivery in found.all.iter().filter(|delivery| delivery.reason.as_deref() == Some("recalled")) {
-        by_endpoint.entry((&delivery.workspace, &delivery.endpoint)).or_default().push(delivery);
+        *by_endpoint.entry(endpoint_path(&delivery.workspace, &delivery.endpoint)).or_default() += 1;
     }
-    let skipped: usize = by_endpoint.values().map(Vec::len).sum();
-    let mut results =
-        stream::iter(by_endpoint.values()).map(|it| resend(&client, it)).buffer_unordered(ENDPOINTS_AT_ONCE);
+    let skipped: usize = by_endpoint.values().sum();
+    let filter = json!({
+        "state": "recalled",
+        "event_types": recall.value("event_types"),
+        "since": recall.value("since"),
+        "until": recall.value("until"),
+    });
+    let request = json!({"archive": true, "filter": filter});
+    let replay = async |(path, events): (String, usize)| (events, start_replay(&client, &path, &request).await);
+    let mut results = stream::iter(by_endpoint).map(replay).buffer_unordered(ENDPOINTS_AT_ONCE);
     let mut resent = 0;
     let mut failures = BTreeMap::<String, usize>::new();
     let progress = Progress::default();
-    while let Some(results) = results.next().await {
-        for result in results {
-            match result {
-                Ok(()) => resent += 1,
-                Err(cause) => *failures.entry(cause).or_default() += 1,
-            }
+    while let Some((events, result)) = results.next().await {
+        let (matched, cause) = match result {
+            Ok(matched) => (matched.min(events), "the payload is not kept, or another recall applies".to_owned()),
+            Err(cause) => (0, cause),
+        };
+        resent += matched;
+        if matched < events {
+            *failures.entry(cause).or_default() += events - matched;
         }
         progress.report(|| format!("{resent} of {skipped} resent"));
     }
@@ -207,15 +216,13 @@ async fn undo(options: Undo) -> anyhow::Result<()> {
     found.require_complete()
 }
 
-/// Resends events to one endpoint, in order. Returns the result of each, with the cause of a failure.
-async fn resend(client: &Client, deliveries: &[&Delivery]) -> Vec<Result<(), String>> {
-    let mut results = Vec::new();
-    for delivery in deliveries {
-        let response = client.send(Method::POST, &format!("{}/resend", delivery.path()), Some(&json!({}))).await;
-        results.push(response.map(drop).map_err(|error| match error.downcast::<Refusal>() {
+/// Returns the number of the replay's events, or why it was refused.
+async fn start_replay(client: &Client, endpoint_path: &str, request: &Value) -> Result<usize, String> {
+    match client.post(&format!("{endpoint_path}/replay"), request).await {
+        Ok(replay) => Ok(replay.value("matched").as_u64().unwrap_or_default() as usize),
+        Err(error) => Err(match error.downcast::<Refusal>() {
             Ok(refusal) => refusal.detail,
             Err(error) => error.to_string(),
-        }));
+        }),
     }
-    results
 }

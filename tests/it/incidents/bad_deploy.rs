@@ -126,11 +126,17 @@ async fn no_way_to_send_again_brings_a_recalled_event_back_until_the_recall_is_u
     it.service.until_idle(endpoint).await;
     assert_eq!((received(&receiver, endpoint), &replay["matched"]), (named("good", 0..2), &json!(2)));
 
+    // The other workspace has got these events.
+    let of_skipped = json!({"filter": {"state": "recalled"}, "dry_run": true});
+    assert_eq!(it.service.call_endpoint(other, "POST", "/replay", of_skipped).await["matched"], 0);
+
     receiver.take_requests();
     let undo = format!("recalls undo {}", recall["id"].as_str().unwrap());
     for resent in [2, 0] {
         assert_eq!(it.lines(&undo).await[0]["resent"], resent);
-        it.service.until_idle(endpoint).await;
+        let is_done =
+            async || it.service.call_endpoint(endpoint, "GET", "/replay", Value::Null).await["state"] == "done";
+        until("the replay is done", TIMEOUT, is_done).await;
         assert_eq!(received(&receiver, endpoint), named("wrong", 0..2));
     }
     assert!(it.lines("recalls list").await.is_empty());

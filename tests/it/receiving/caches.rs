@@ -102,6 +102,7 @@ fn lease(endpoint: &str, config: Config) -> Lease {
         resend: false,
         original_seq: None,
         first_at_ms: None,
+        former_drop: None,
         body: "{}".into(),
     };
     Lease {

@@ -1,4 +1,5 @@
 //! Checks [`Invariant::Replays`]: each event of an endpoint is either dropped, or has one copy that waits, or has arrived.
+//! Those that stay dropped keep their order.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +26,30 @@ pub fn check(trace: &[Entry]) -> Vec<Violation> {
             violations.push(Violation { invariant: Invariant::Replays, at, text });
         }
     }
+    violations.extend(check_order(trace));
     violations
+}
+
+/// Finds an event that the dropped list has behind one that was discarded after it.
+fn check_order(trace: &[Entry]) -> Option<Violation> {
+    let mut discarded_at = BTreeMap::new();
+    let mut last_listed = BTreeMap::new();
+    for (at, entry) in trace.iter().enumerate() {
+        match &entry.event {
+            TraceEvent::EventDiscarded { endpoint, event } => {
+                discarded_at.insert((endpoint, event), at);
+            }
+            TraceEvent::InDroppedList { endpoint, event, .. } => {
+                let Some(&place) = discarded_at.get(&(endpoint, event)) else { continue };
+                if last_listed.insert(endpoint, place).is_some_and(|previous| previous > place) {
+                    let text = format!("{event} of {endpoint} is listed behind a newer event");
+                    return Some(Violation { invariant: Invariant::Replays, at, text });
+                }
+            }
+            _ => {}
+        }
+    }
+    None
 }
 
 /// Returns what is wrong with an entry.

@@ -62,6 +62,7 @@ struct FilterFields {
     #[schema(schema_with = schemas::replayed_types)]
     event_types: Option<Vec<String>>,
     /// `dropped` for events that were dropped, or `delivered` for delivered and skipped events whose payload is kept.
+    /// `recalled` is for events that were skipped because of a recall that has been undone. Only the archive has those.
     state: Option<EventStateFilter>,
     /// Events that were dropped for this reason.
     #[schema(schema_with = schemas::drop_reason)]
@@ -79,6 +80,7 @@ struct FilterFields {
 enum EventStateFilter {
     Dropped,
     Delivered,
+    Recalled,
 }
 
 /// A replay.
@@ -212,7 +214,7 @@ impl From<Replay> for ReplayView {
 ///
 /// - The events are selected when the replay starts, and each is sent once. A payload that is deleted before the replay
 ///   reaches it is not sent, so `resent` can be lower than `matched`.
-/// - Delivered events, and dropped ones that expire within an hour, do not wait for room, because they would be deleted.
+/// - Delivered events, and dropped ones that expire within five minutes, do not wait for room, because they would be deleted.
 ///   Neither do the events before them.
 /// - The state `dropped` selects the list of dropped events, including dropped copies of delivered events.
 /// - Of several events that share an id, at most the last dropped and the last delivered one are sent.
@@ -223,7 +225,7 @@ impl From<Replay> for ReplayView {
 ///
 /// - Each event is sent once and with its own payload, even after a crash. Events that still wait, were erased or have
 ///   no payload are left out.
-/// - Events that expire within an hour do not wait for room.
+/// - Events that expire within five minutes do not wait for room.
 /// - `filter.state` and `filter.reason` refer to the state of the event. One that was dropped, resent and delivered is
 ///   not `dropped`. If a gap may hide such a delivery, the event is sent anyway.
 /// - A dry run examines up to 200,000 events, for about two seconds.
@@ -352,6 +354,7 @@ impl FilterFields {
             event_types: event_types.collect::<Result<_, _>>()?,
             reason: self.reason,
             exclude_discarded: self.exclude_discarded,
+            was_recalled: self.state == Some(EventStateFilter::Recalled),
             dropped: self.state.map(|state| state == EventStateFilter::Dropped),
             contact: self.contact_id.map(|contact| ContactHash::of(typed::trim(&contact))),
             ..ReplayFilter::default()

@@ -194,6 +194,7 @@ pub fn sample_event(
         resend: false,
         original_seq: None,
         first_at_ms: None,
+        former_drop: None,
         body,
     }
 }

@@ -76,6 +76,7 @@ impl StoredEvent {
             resend: false,
             original_seq: None,
             first_at_ms: None,
+            former_drop: None,
             body,
         }
     }

@@ -217,6 +217,7 @@ impl Append {
             resend: false,
             original_seq: None,
             first_at_ms: None,
+            former_drop: None,
             body: self.body.clone(),
         }
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::ids::{ContactHash, EventId, EventType};
+use crate::reporting::notice::DropReason;
 use crate::settings::subscription::{self, SkipReason};
 use crate::store::records::Config;
 
@@ -27,8 +28,19 @@ pub struct QueuedEvent {
     pub original_seq: Option<u64>,
     /// When a resent event was first received. The archive knows it by that time.
     pub first_at_ms: Option<u64>,
+    /// Where a resent event was in the dropped list, if it was taken from there.
+    pub former_drop: Option<FormerDrop>,
     /// The body to deliver. Empty if the event was erased.
     pub body: Bytes,
+}
+
+/// The entry of the dropped list that a copy was made from. It is put back if the copy is withdrawn.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FormerDrop {
+    pub seq: u64,
+    /// When it was dropped, in Unix milliseconds.
+    pub at_ms: u64,
+    pub reason: DropReason,
 }
 
 impl QueuedEvent {
@@ -56,6 +68,7 @@ impl QueuedEvent {
             waited_ms: 0,
             original_seq: None,
             first_at_ms: None,
+            former_drop: None,
             body: Bytes::new(),
             ..self.clone()
         }

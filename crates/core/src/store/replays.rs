@@ -22,6 +22,7 @@ use super::journal::Gap;
 use super::records::{ResendFrom, ResendResult};
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use crate::reporting::notice::DropReason;
+use crate::settings::subscription::SkipReason;
 
 /// The number of ids whose waiting copies one call looks for.
 pub const COPY_IDS_MAX: usize = 100;
@@ -55,8 +56,9 @@ pub trait ReplayStore: Send + Sync {
     /// Takes resent copies out of their lanes, and returns how many it has taken. One that is leased stays, and so does a follower
     /// of a head that stays. A lane that waits for the retry of a withdrawn copy becomes ready.
     ///
-    /// Each is recorded as a drop, without a notice or a warning. If its event was dropped, the drop has the same reason, and the
-    /// copy goes to the dropped list if that takes such events. Otherwise it counts as discarded, and is deleted.
+    /// Each is recorded as a drop, without a notice or a warning. If its event was dropped, the drop has the same reason, and
+    /// otherwise it counts as discarded. One that was taken from the dropped list returns there, with the number and the time that
+    /// it had, so it keeps its place in the order and its retention.
     async fn withdraw(&self, workspace: &WorkspaceId, endpoint: &EndpointId, copies: &[QueuedCopy]) -> Result<u64>;
 
     /// Returns at most `limit` events with a number above `after` that can be resent, in the order of their numbers:
@@ -186,6 +188,9 @@ pub struct ReplayFilter {
     /// With `archive`, the events that the endpoint wants today and that were not routed to it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub missed: bool,
+    /// With `archive`, only the events that were skipped because of a recall.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub was_recalled: bool,
     /// Whether the events that the owner has skipped or discarded are left out.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub exclude_discarded: bool,
@@ -217,6 +222,7 @@ impl ReplayFilter {
             && self.event_types.is_empty()
             && self.dropped_ms.is_none()
             && !self.missed
+            && !self.was_recalled
     }
 
     /// The filter of the events that come from the archive, if any do.
@@ -231,6 +237,9 @@ impl ReplayFilter {
     /// Whether an event with a [decided](super::event_state::decide) state is selected. One that waits is sent anyway, and
     /// one whose state is unknown matches no condition on the state.
     pub fn matches_in(&self, event: ResendableEvent, state: Option<(EventState, u64)>) -> bool {
+        if self.was_recalled && !matches!(state, Some((EventState::Skipped(SkipReason::Recalled), _))) {
+            return false;
+        }
         let dropped = match state {
             Some((EventState::Waiting, _)) => return false,
             Some((_, at_ms)) if self.ended_before_ms.is_some_and(|before_ms| at_ms >= before_ms) => return false,

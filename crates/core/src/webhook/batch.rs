@@ -107,6 +107,7 @@ mod tests {
             resend: false,
             original_seq: None,
             first_at_ms: None,
+            former_drop: None,
             body,
         })
     }

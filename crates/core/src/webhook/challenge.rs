@@ -103,6 +103,7 @@ fn event(challenge: &str, at_ms: u64) -> QueuedEvent {
         resend: false,
         original_seq: None,
         first_at_ms: None,
+        former_drop: None,
         body: body.into(),
     }
 }

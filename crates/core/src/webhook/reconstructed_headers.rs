@@ -129,6 +129,7 @@ mod tests {
             resend: false,
             original_seq: None,
             first_at_ms: None,
+            former_drop: None,
         };
         let config = Config { secrets: secrets.clone(), ..Config::for_tests() };
         let attempt = Attempt { number: 1, seq: 1, at_ms: 2_000, next_attempt_ms: None, row };

@@ -52,6 +52,7 @@ pub fn event(id: &str, at_ms: u64) -> QueuedEvent {
         resend: false,
         original_seq: None,
         first_at_ms: None,
+        former_drop: None,
         body: "{}".into(),
     }
 }

@@ -234,14 +234,16 @@ impl JournalStore for MemoryStore {
             if request.replay.is_none() && endpoint.has_resent_event(&event.id) {
                 continue;
             }
+            let mut former_drop = None;
             if !was_missed && endpoint.dropped_list.original_seq(&event.id) == event.original_seq {
+                former_drop = endpoint.dropped_list.former_drop(&event.id);
                 endpoint.dropped_list.take(&event.id);
             }
             if let Some(waiting) = endpoint.waiting_copy_of(seq, &event) {
                 numbers.push(waiting);
                 continue;
             }
-            numbers.push(endpoint.append_again(seq, &event, &mut operation));
+            numbers.push(endpoint.append_again(seq, &event, former_drop, &mut operation));
             if was_missed {
                 let received_ms = Some(event.at_ms);
                 let mut event =

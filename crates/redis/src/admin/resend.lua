@@ -27,15 +27,16 @@ local function resend_kept(id)
 end
 
 local function resend_dropped(id)
+  local former_drop = FormerDrop.of_entry(endpoint, id)
+  if not former_drop then return 0 end
   local metadata, body = Dropped.remove(endpoint, id)
-  if not metadata then return 0 end
   local event = read_metadata(metadata)
   local other_seq = waiting_copy_of(endpoint, event)
   if other_seq then
     release_body(partition, event.body_id)
     return other_seq
   end
-  push_again(targets, metadata, body)
+  push_again(targets, metadata, body, former_drop)
   return endpoint.last_seq
 end
 

@@ -126,14 +126,15 @@ function Dropped.original_seq_of(event)
 end
 
 -- Adds events whose ids the dropped list does not have, and then enforces its limit.
-function Dropped.write_entries(endpoint, events, reason)
+function Dropped.write_entries(endpoint, events, reason, dropped_ms)
   if #events == 0 then return end
   local list = DroppedList.of(endpoint)
   local entries, bodies, by_number, by_time = {}, {}, {}, {}
+  local dropped_text = decimal(dropped_ms)
   for i, event in ipairs(events) do
-    entries[2 * i - 1], entries[2 * i] = event.id, make_dropped_event(now, reason, event.metadata)
+    entries[2 * i - 1], entries[2 * i] = event.id, make_dropped_event(dropped_ms, reason, event.metadata)
     by_number[2 * i - 1], by_number[2 * i] = decimal(event.seq), event.id
-    by_time[2 * i - 1], by_time[2 * i] = now_text, event.id
+    by_time[2 * i - 1], by_time[2 * i] = dropped_text, event.id
     if event.body_id == NO_SHARED_BODY then
       bodies[#bodies + 1] = event.id
       bodies[#bodies + 1] = event.body
@@ -159,7 +160,7 @@ function Dropped.free_id_of(endpoint, event)
 end
 
 -- Adds events to the dropped list. Each also has `metadata` and `body`.
-function Dropped.add_entries(endpoint, events, reason)
+function Dropped.add_entries(endpoint, events, reason, dropped_ms)
   if #events == 0 then return end
   local ids = {}
   for i, event in ipairs(events) do ids[i] = event.id end
@@ -168,14 +169,14 @@ function Dropped.add_entries(endpoint, events, reason)
   for i, event in ipairs(events) do
     if listed[i] or is_added[event.id] then
       -- The events before it can push the other one out of the list.
-      Dropped.write_entries(endpoint, unwritten, reason)
+      Dropped.write_entries(endpoint, unwritten, reason, dropped_ms)
       unwritten = {}
       Dropped.free_id_of(endpoint, event)
     end
     unwritten[#unwritten + 1] = event
     is_added[event.id] = true
   end
-  Dropped.write_entries(endpoint, unwritten, reason)
+  Dropped.write_entries(endpoint, unwritten, reason, dropped_ms)
 end
 
 -- Moves the kept payloads in front of the queue to the list `kept`, so that the head is the first event of the queue. If that
@@ -278,7 +279,7 @@ function Dropped.record(endpoint, events, reason, keep)
     end
   end
   if not keep then save_gone(endpoint) end
-  Dropped.add_entries(endpoint, kept, reason)
+  Dropped.add_entries(endpoint, kept, reason, now)
   release_bodies(endpoint.workspace.partition, deleted)
 end
 

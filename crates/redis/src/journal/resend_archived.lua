@@ -51,12 +51,14 @@ for _, event in ipairs(args.events) do
   local archived = read_metadata(event.metadata)
   local id = archived.id
   if args.replay or #waiting_copies(endpoint, id) == 0 then
-    if not event.was_missed then
-      if is_in_dropped_list(archived) then Dropped.delete(endpoint, id) end
+    local former_drop
+    if not event.was_missed and is_in_dropped_list(archived) then
+      former_drop = FormerDrop.of_entry(endpoint, id)
+      Dropped.delete(endpoint, id)
     end
     local waiting_seq = waiting_copy_of(endpoint, archived)
     if not waiting_seq then
-      local metadata = push_again(targets, event.metadata, event.body)
+      local metadata = push_again(targets, event.metadata, event.body, former_drop)
       if event.was_missed and policy.archives == 1 then record_as_routed(metadata) end
     end
     numbers[#numbers + 1] = waiting_seq or endpoint.last_seq

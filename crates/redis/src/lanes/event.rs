@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use recadero_core::ids::{ContactHash, EventId, EventType};
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::Result;
 use recadero_core::store::append::Append;
-use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::queued_event::{FormerDrop, QueuedEvent};
 
 use crate::connection::reply::corrupt;
-use crate::schema::constants::{ORIGINAL_SEQ_PREFIX, RECEIVED_PREFIX, WAITED_PREFIX};
-use crate::schema::texts::{ABSENT, MetadataText};
+use crate::schema::constants::{FORMER_DROP_PREFIX, ORIGINAL_SEQ_PREFIX, RECEIVED_PREFIX, WAITED_PREFIX};
+use crate::schema::texts::{ABSENT, FormerDropText, MetadataText};
 
 /// The part of the metadata that is known before the event is stored: from the size of its body on.
 pub(crate) fn encode(event: &Append) -> String {
@@ -33,6 +34,12 @@ pub(crate) fn encode_numbered(seq: u64, event: &QueuedEvent) -> String {
 /// Reads the number in the further word that begins with `prefix`.
 fn further_number(metadata: &MetadataText<'_>, prefix: &str) -> Option<u64> {
     metadata.unknown?.split(' ').find_map(|word| word.strip_prefix(prefix)?.parse().ok())
+}
+
+fn former_drop(metadata: &MetadataText<'_>) -> Option<FormerDrop> {
+    let word = metadata.unknown?.split(' ').find_map(|word| word.strip_prefix(FORMER_DROP_PREFIX))?;
+    let FormerDropText { seq, dropped_ms, reason } = FormerDropText::parse(word)?;
+    Some(FormerDrop { seq, at_ms: dropped_ms, reason: DropReason::parse(reason)? })
 }
 
 fn metadata_from(event: &QueuedEvent, field: &str) -> String {
@@ -103,6 +110,7 @@ impl StoredEvent {
             resend: metadata.resent == 1,
             original_seq: further_number(&metadata, ORIGINAL_SEQ_PREFIX),
             first_at_ms: further_number(&metadata, RECEIVED_PREFIX),
+            former_drop: former_drop(&metadata),
             body: Bytes::from(body),
         };
         let shared_body = metadata.body_id.map(|id| id.to_string());
@@ -127,6 +135,7 @@ mod tests {
             resend: true,
             original_seq: None,
             first_at_ms: None,
+            former_drop: None,
             body: Bytes::from_static(b"{\n\n}"),
         };
         let stored = StoredEvent::decode(metadata.as_bytes(), b"{\n\n}".to_vec()).expect("it is complete");

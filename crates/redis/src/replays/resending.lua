@@ -1,5 +1,5 @@
 -- Appends events again. All lanes of the endpoint must be loaded.
---@include dropped/dropped lanes/release replays/waiting lanes/lane_choice
+--@include dropped/dropped lanes/release replays/waiting replays/former_drop lanes/lane_choice
 --@constants METADATA_FROM_BYTES ORIGINAL_SEQ_PREFIX RECEIVED_PREFIX
 
 -- Returns the lanes of an endpoint's newest generation.
@@ -19,8 +19,8 @@ local function waiting_copy_of(endpoint, event)
 end
 
 -- Appends an event with a new number, and marks it as resent. It keeps the number and the time that it had first. Returns
--- its metadata from `bytes` on.
-local function push_again(targets, metadata, body)
+-- its metadata from `bytes` on. `former_drop` is nil unless it is taken from the dropped list.
+local function push_again(targets, metadata, body, former_drop)
   local event = read_metadata(metadata)
   local lane = lane_of(event.contact, targets)
   if not string.find(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '%d') then
@@ -28,6 +28,7 @@ local function push_again(targets, metadata, body)
   end
   if event.resent == 0 then event.unknown = event.unknown .. ' ' .. RECEIVED_PREFIX .. decimal(event.at_ms) end
   event.resent = 1
+  FormerDrop.set(event, former_drop)
   local pushed = string.match(pack_metadata(event), METADATA_FROM_BYTES)
   push_event(lane, event.bytes, pushed, body)
   record_copy(lane, event.id, lane.endpoint.last_seq)

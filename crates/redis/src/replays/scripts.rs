@@ -41,10 +41,8 @@ arguments! {
 
     struct WithdrawnCopy {
         seq: u64,
-        /// The reason of its drop.
+        /// The reason of its drop, unless it was taken from the dropped list.
         reason: String,
-        /// Whether it goes to the dropped list.
-        is_kept: bool,
     }
 }
 

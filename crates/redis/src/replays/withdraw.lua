@@ -5,7 +5,7 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include dropped/dropped lanes/release lanes/seek scripts/all_lanes
+--@include dropped/dropped lanes/release lanes/seek replays/former_drop scripts/all_lanes
 local endpoint = endpoints[1]
 
 -- Returns the lane and the position of the waiting event with this number, or nil.
@@ -27,10 +27,14 @@ local function withdraw(copy)
   local events = {read_metadata(waiting_metadata(lane, position))}
   if events[1].resent == 0 then return false end
   local waits_for_retry = position == 0 and lane.is_tried ~= 0 and lane.state ~= HELD and lane.due_ms > now
-  local is_kept = copy.is_kept and not is_erased(events[1])
-  Dropped.remove_at(lane, position, events, is_kept)
-  Dropped.write_history(endpoint, events, copy.reason)
-  if is_kept then Dropped.add_entries(endpoint, events, copy.reason) else release_bodies(endpoint.workspace.partition, events) end
+  Dropped.remove_at(lane, position, events, true)
+  local event, former = FormerDrop.event_of(events[1])
+  Dropped.write_history(endpoint, events, former and former.reason or copy.reason)
+  if former then
+    Dropped.add_entries(endpoint, {event}, former.reason, former.dropped_ms)
+  else
+    release_bodies(endpoint.workspace.partition, events)
+  end
   if lane.waiting_events == 0 then
     set_state(lane, IDLE)
   elseif waits_for_retry then

@@ -79,6 +79,8 @@ pub const EXTERNAL_ID_PREFIX: &str = "external_id:";
 pub const ORIGINAL_SEQ_PREFIX: &str = "o";
 /// The word of a resent event's metadata that says when it was first received begins with this.
 pub const RECEIVED_PREFIX: &str = "r";
+/// Begins the word of a resent event's metadata with the record `former_drop`.
+pub const FORMER_DROP_PREFIX: &str = "d";
 /// Begins the word of an event's metadata with its wait in RabbitMQ, in milliseconds.
 pub const WAITED_PREFIX: &str = "w";
 /// In a journal, this word follows a drop if later copies of the event are recorded.
@@ -314,6 +316,7 @@ fn names() -> Vec<(&'static str, String)> {
         ("CONFIRMATION_KIND", lua_string(NoticeKind::Confirmation.as_str())),
         ("RECIPIENTS_PREFIX", lua_string(RECIPIENTS_PREFIX)),
         ("EXTERNAL_ID_PREFIX", lua_string(EXTERNAL_ID_PREFIX)),
+        ("FORMER_DROP_PREFIX", lua_string(FORMER_DROP_PREFIX)),
         ("ORIGINAL_SEQ_PREFIX", lua_string(ORIGINAL_SEQ_PREFIX)),
         ("WAITED_PREFIX", lua_string(WAITED_PREFIX)),
         ("WAIT_KEPT_FROM_MS", WAIT_KEPT_FROM_MS.to_string()),

@@ -153,6 +153,7 @@ fn stored_format_of_text_records() {
         (FailureText { endpoint: "e", lane: "l", seq: 1, retry_cycle: 2, attempt: 3 }.text(), "e l 1 2 3"),
         (NoticeText { number: "01", kind: "k", at_ms: 2, workspace: "w", details: "d" }.text(), "01\nk\n2\nw\nd"),
         (OutboxMemberText { number: "01", id: "i", channel: "c" }.text(), "01 i c"),
+        (FormerDropText { seq: 1, dropped_ms: 2, reason: "r" }.text(), "1,2,r"),
         (ResentCopyText { seq: 1, lane_id: "2.3" }.text(), "1 2.3"),
         (EndpointNoticeText { endpoint: "e", event: "i", reason: "r", count: "", cause: None }.text(), "e\ni\nr\n"),
         (GenerationListText { version: "1", generations: "g" }.text(), "1 g"),

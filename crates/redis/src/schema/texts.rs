@@ -31,8 +31,18 @@ text_record! {
         /// The field of the hash `bodies`, if several lanes share the body.
         body_id: Option<u64>,
         /// Further words, each beginning with a letter: `ORIGINAL_SEQ_PREFIX` and `RECEIVED_PREFIX` with the first number
-        /// and time of a resent event, `WAITED_PREFIX` with the wait in RabbitMQ, and those that a later release has added.
+        /// and time of a resent event, `FORMER_DROP_PREFIX` with its place in the dropped list, `WAITED_PREFIX` with the wait in
+        /// RabbitMQ, and those that a later release has added.
         unknown: Option<&'a str>,
+    }
+}
+
+text_record! {
+    /// The entry of the dropped list that a resent event was taken from.
+    struct FormerDropText<'a> as "former_drop" separated by ',' {
+        seq: u64,
+        dropped_ms: u64,
+        reason: &'a str,
     }
 }
 
@@ -281,6 +291,7 @@ text_record! {
 /// The records that scripts can request.
 pub(super) const FORMATS: &[TextFormat] = &[
     MetadataText::FORMAT,
+    FormerDropText::FORMAT,
     DroppedEventText::FORMAT,
     DropText::FORMAT,
     RequeuedText::FORMAT,

@@ -98,6 +98,7 @@ includes!(
     "memory_pressure/memory_usage",
     "migrate/fenced_commands",
     "outbox/outbox",
+    "replays/former_drop",
     "replays/replay",
     "replays/resending",
     "replays/waiting",

@@ -9,7 +9,7 @@ use reqwest::StatusCode;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::cli::client::{Client, Record, Refusal, endpoint_path, path_segment, with_query, workspace_path};
+use crate::cli::client::{Client, Record, Refusal, path_segment, with_query, workspace_path};
 use crate::cli::output::{self, count, text};
 use crate::cli::progress::Progress;
 
@@ -35,10 +35,6 @@ pub struct Delivery {
 impl Delivery {
     fn state(&self) -> &str {
         self.state.as_deref().unwrap_or("unknown")
-    }
-
-    pub fn path(&self) -> String {
-        format!("{}/events/{}", endpoint_path(&self.workspace, &self.endpoint), path_segment(&self.event_id))
     }
 }
 

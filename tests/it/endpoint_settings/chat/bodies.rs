@@ -77,6 +77,7 @@ fn body(format: BodyFormat, locale: &str, event_type: &str, json: &str) -> Value
         resend: true,
         original_seq: None,
         first_at_ms: None,
+        former_drop: None,
         body: json.to_owned().into(),
     };
     let occasion = chat_body::occasion_of(&event, Duration::from_secs(2 * 86_400));

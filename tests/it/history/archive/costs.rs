@@ -171,7 +171,7 @@ async fn a_replay_reads_nothing_while_its_endpoint_has_no_room() {
     let replay = Replay { filter: ReplayFilter { archive: true, ..ReplayFilter::default() }, ..new_replay(1) };
     it.fixture.store.put_replay(&ws("w"), &ep("ep_a"), &replay).await.unwrap();
     // Events that are about to expire wait for nothing but the limit on the backlog's size, which has room for 128.
-    it.fixture.advance(ArchivePolicy::default().retention - 30 * MINUTE);
+    it.fixture.advance(ArchivePolicy::default().retention - 3 * MINUTE);
     let replays = Replays {
         store: it.fixture.store.clone(),
         archive: Some(Arc::new(it.archive())),

@@ -182,6 +182,7 @@ async fn copies_are_withdrawn_unless_they_are_leased(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     let (store, workspace, endpoint) = (&fixture.store, ws("w"), ep("ep_a"));
     drop_events(&fixture, &["1", "2", "3"]).await;
+    let before = fixture.dropped("ep_a").await;
     store.resend(&workspace, &endpoint, ResendFrom::Dropped, &[ev("1"), ev("2"), ev("3")]).await.expect("resend");
     fixture.publish(&["live"]).await;
     let lease = fixture.lease(&lane("ep_a")).await;
@@ -193,6 +194,5 @@ async fn copies_are_withdrawn_unless_they_are_leased(open: &Open) {
     fixture.commit(&Commit { next: AfterFailure::RetryAfter(HOUR), ..fixture.commit_of(&lease, failed()) }).await;
     assert_eq!(withdraw().await, 1);
     assert_eq!(fixture.deliver_all().await, ["live"], "it does not wait for the retry");
-    let dropped = Vec::from_iter(fixture.dropped("ep_a").await.into_iter().map(|it| (it.event.id, it.reason)));
-    assert_eq!(dropped, [(ev("1"), DropReason::Retries), (ev("2"), DropReason::Retries)]);
+    assert_eq!(fixture.dropped("ep_a").await, before, "each has the number and the time of its drop");
 }

@@ -68,6 +68,7 @@ pub fn generate(random: &mut StdRng, workspace: WorkspaceId, endpoint: EndpointI
                 at_ms: 1,
                 original_seq: Some(random.random_range(1..9)),
                 first_at_ms: None,
+                former_drop: None,
                 body: vec![b'7'; random.random_range(1..400)].into(),
             };
             let replay = [None, None, Some(1), Some(1), Some(1), Some(2)][replay];

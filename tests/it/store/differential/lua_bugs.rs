@@ -62,7 +62,9 @@ const REPLAY_BUGS: &[Change] = &[
     ("local other_seq = waiting_copy_of(endpoint, event)", "local other_seq = nil"),
     ("if position == 0 then return is_leased(lane) end", "if position == 0 then return false end"),
     ("if events[1].resent == 0 then return false end", ""),
-    ("local is_kept = copy.is_kept and", "local is_kept ="),
+    ("event.seq = former.seq", ""),
+    ("former.reason, former.dropped_ms)", "former.reason, now)"),
+    ("if Dropped.original_seq_of(event) == former.seq then", "if false then"),
 ];
 
 const INCIDENT_BUGS: &[Change] = &[
@@ -458,7 +460,7 @@ const JOURNAL_BUGS: &[Change] = &[
     ("local earlier_seq = Dropped.original_seq_of(event)", "local earlier_seq = event.seq"),
     ("Dropped.record_requeued(endpoint, event.seq, event.seq, event)", ""),
     ("drop .. ' ' .. RECORDS_COPIES_MARK", "drop"),
-    ("if is_in_dropped_list(archived) then", "if true then"),
+    ("and is_in_dropped_list(archived) then", "then"),
     ("RECEIVED_PREFIX .. decimal(event.at_ms)", "RECEIVED_PREFIX .. now_text"),
     ("if lane.endpoint.is_enabled == 0 then return 'held' end", ""),
     ("if next_from(lane, seq) == seq then", "if next_from(lane, seq) then"),

@@ -85,6 +85,7 @@ fn event(number: u64, (contact, bytes): (u64, usize), at_ms: u64) -> QueuedEvent
         resend: false,
         original_seq: None,
         first_at_ms: None,
+        former_drop: None,
         body: vec![b'7'; bytes].into(),
     }
 }

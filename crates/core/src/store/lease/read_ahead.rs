@@ -71,6 +71,7 @@ mod tests {
             resend: false,
             original_seq: None,
             first_at_ms: None,
+            former_drop: None,
             body: Bytes::new(),
         };
         (id, Arc::new(event))

@@ -157,6 +157,7 @@ mod tests {
             resend: first_at_ms.is_some(),
             original_seq: None,
             first_at_ms,
+            former_drop: None,
             body: "{}".into(),
         };
         let interventions = Interventions { recalls: vec![recall], ..Interventions::default() };

@@ -38,9 +38,11 @@ const SHARE_PARTS: u64 = 10;
 
 /// The bounds of the time before its expiry from which an event does not wait for room.
 const EXPIRY_MARGIN_MIN: Duration = Duration::from_secs(60);
-const EXPIRY_MARGIN_MAX: Duration = Duration::from_secs(3_600);
+const EXPIRY_MARGIN_MAX: Duration = Duration::from_secs(300);
 
 /// The last part of a retention, in milliseconds. Events in it are added without regard to the window, or they could expire.
+///
+/// It is short, because a replay of a whole archive always begins with such events, and live ones wait behind them.
 pub fn expiry_margin_ms(retention: Duration) -> u64 {
     millis((retention / 4).clamp(EXPIRY_MARGIN_MIN, EXPIRY_MARGIN_MAX))
 }

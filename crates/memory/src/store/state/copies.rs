@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use recadero_core::ids::EventId;
 use recadero_core::reporting::notice::DropReason;
-use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::queued_event::{FormerDrop, QueuedEvent};
 use recadero_core::store::records::ResendFrom;
 use recadero_core::store::replays::QueuedCopy;
 
@@ -15,8 +15,12 @@ use super::lane::Lane;
 impl EndpointState {
     /// Resends a dropped event or a kept payload. Returns the number of its copy, or `None` if there is no such event.
     pub fn resend(&mut self, id: &EventId, from: ResendFrom, operation: &mut Operation<'_>) -> Option<u64> {
+        let mut former_drop = None;
         let (seq, event) = match from {
-            ResendFrom::Dropped => self.dropped_list.take(id)?,
+            ResendFrom::Dropped => {
+                former_drop = self.dropped_list.former_drop(id);
+                self.dropped_list.take(id)?
+            }
             ResendFrom::Kept => {
                 if let Some(waiting) = self.waiting_copies(id).map(|(seq, _)| seq).min() {
                     return Some(waiting);
@@ -24,11 +28,19 @@ impl EndpointState {
                 self.numbered_payload(id).map(|(seq, event)| (seq, event.clone()))?
             }
         };
-        Some(self.waiting_copy_of(seq, &event).unwrap_or_else(|| self.append_again(seq, &event, operation)))
+        Some(
+            self.waiting_copy_of(seq, &event).unwrap_or_else(|| self.append_again(seq, &event, former_drop, operation)),
+        )
     }
 
     /// Appends an event again that had the number `seq`. Returns its new number.
-    pub fn append_again(&mut self, seq: u64, event: &QueuedEvent, operation: &mut Operation<'_>) -> u64 {
+    pub fn append_again(
+        &mut self,
+        seq: u64,
+        event: &QueuedEvent,
+        former_drop: Option<FormerDrop>,
+        operation: &mut Operation<'_>,
+    ) -> u64 {
         let now_ms = operation.now_ms;
         let earlier_seq = event.original_seq.filter(|original| *original > 0).unwrap_or(seq);
         if earlier_seq > 0 {
@@ -37,7 +49,8 @@ impl EndpointState {
         let lane = self.route().lane(&self.workspace, event.contact);
         let original_seq = event.original_seq.or(Some(seq));
         let first_at_ms = event.first_at_ms.or(Some(event.at_ms));
-        let event = QueuedEvent { at_ms: now_ms, resend: true, original_seq, first_at_ms, ..event.clone() };
+        let event =
+            QueuedEvent { at_ms: now_ms, resend: true, original_seq, first_at_ms, former_drop, ..event.clone() };
         if self.append(&lane, event, now_ms) {
             operation.ready.push(lane);
         }
@@ -66,9 +79,11 @@ impl EndpointState {
             return false;
         };
         self.remove_from_backlog(&event);
-        self.write_drop_history(copy.seq, &event, copy.dropped.unwrap_or(DropReason::Discarded), operation);
-        if let Some(reason) = copy.dropped.filter(|reason| reason.is_resendable()) {
-            self.add_to_dropped_list(copy.seq, event, reason, operation);
+        let reason = event.former_drop.map(|former| former.reason).or(copy.dropped);
+        self.write_drop_history(copy.seq, &event, reason.unwrap_or(DropReason::Discarded), operation);
+        if let Some(former) = event.former_drop {
+            let listed = Arc::new(as_it_was_dropped(&event, former));
+            self.add_to_dropped_list(former.seq, listed, former.reason, former.at_ms, operation);
         }
         true
     }
@@ -76,6 +91,17 @@ impl EndpointState {
     fn waiting_copies(&self, id: &EventId) -> impl Iterator<Item = (u64, &Arc<QueuedEvent>)> {
         self.lanes.values().flat_map(Lane::events).filter(move |(_, event)| event.resend && event.id == *id)
     }
+}
+
+/// The event that a copy was made from.
+fn as_it_was_dropped(copy: &QueuedEvent, former: FormerDrop) -> QueuedEvent {
+    let event = QueuedEvent { former_drop: None, ..copy.clone() };
+    let was_copy = copy.original_seq != Some(former.seq);
+    if was_copy {
+        return event;
+    }
+    let at_ms = copy.first_at_ms.unwrap_or(copy.at_ms);
+    QueuedEvent { at_ms, resend: false, original_seq: None, first_at_ms: None, ..event }
 }
 
 /// Removes the resent copy with this number, unless a worker may be sending it.

@@ -8,7 +8,7 @@ use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::reporting::drop_warnings::DropWarnings;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::history::{EventState, PastDrop, PastEvent};
-use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::queued_event::{FormerDrop, QueuedEvent};
 use recadero_core::store::records::{self, DroppedSummary};
 use recadero_core::store::seek::Seek;
 
@@ -57,12 +57,12 @@ struct DroppedEvent {
 
 impl DroppedList {
     /// Adds an event, which replaces an earlier one with its id.
-    pub fn push(&mut self, seq: u64, event: Arc<QueuedEvent>, reason: DropReason, now_ms: u64) {
+    pub fn push(&mut self, seq: u64, event: Arc<QueuedEvent>, reason: DropReason, dropped_ms: u64, now_ms: u64) {
         self.take(&event.id);
         self.bytes += event.body.len() as u64;
         self.seqs.insert(event.id.clone(), seq);
-        self.by_time.insert((now_ms, seq));
-        self.by_seq.insert(seq, DroppedEvent { dropped_ms: now_ms, reason, event });
+        self.by_time.insert((dropped_ms, seq));
+        self.by_seq.insert(seq, DroppedEvent { dropped_ms, reason, event });
         match reason.is_requested() {
             true => self.discarded += 1,
             false => self.warnings.record_kept(now_ms),
@@ -95,6 +95,12 @@ impl DroppedList {
         let state = EventState::Dropped(*reason);
         let past = PastEvent { seq, id: id.clone(), event_type: event.event_type.clone(), state, at_ms: *dropped_ms };
         Some(PastDrop { event: past, is_copy: event.resend })
+    }
+
+    /// What a copy of the event with this id remembers of its entry.
+    pub fn former_drop(&self, id: &EventId) -> Option<FormerDrop> {
+        let seq = *self.seqs.get(id)?;
+        self.by_seq.get(&seq).map(|dropped| FormerDrop { seq, at_ms: dropped.dropped_ms, reason: dropped.reason })
     }
 
     /// Removes an event from the list, and returns it with its number.

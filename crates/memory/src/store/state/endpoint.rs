@@ -284,7 +284,7 @@ impl EndpointState {
         operation.outbox(&self.workspace).record_drop(reason, notice, last);
         self.write_drop_history(seq, &event, reason, operation);
         if reason != DropReason::BacklogBytes {
-            self.add_to_dropped_list(seq, event, reason, operation);
+            self.add_to_dropped_list(seq, event, reason, operation.now_ms, operation);
         }
     }
 
@@ -319,11 +319,12 @@ impl EndpointState {
         seq: u64,
         event: Arc<QueuedEvent>,
         reason: DropReason,
+        dropped_ms: u64,
         operation: &mut Operation<'_>,
     ) {
         if !event.is_erased() {
             self.lose_displaced(seq, &event, operation);
-            self.dropped_list.push(seq, event, reason, operation.now_ms);
+            self.dropped_list.push(seq, event, reason, dropped_ms, operation.now_ms);
             while self.dropped_list.count() > operation.policy.limits.dropped_events {
                 self.delete_oldest_dropped(operation);
             }
