@@ -98,6 +98,19 @@ module.exports = (shared) => describe("the input of forms", { concurrency: false
         await user.close();
     });
 
+    it("what is typed into a short form outlives another language, and is not left in the browser", async () => {
+        const user = await owner();
+        const { page } = user;
+        await user.open("/console/workspaces/acme/notices");
+        await page.locator("#url-slack").fill("https://chat.example/s3cret");
+        await page.getByRole("button", { name: "Español" }).click();
+        await page.getByRole("button", { name: "English" }).waitFor();
+        await page.waitForLoadState();
+        assert.equal(await page.locator("#url-slack").inputValue(), "https://chat.example/s3cret");
+        assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+        await user.close();
+    });
+
     for (const javaScriptEnabled of [true, false]) {
         const scripts = javaScriptEnabled ? "with" : "without";
 

@@ -127,6 +127,25 @@ addEventListener('beforeunload', (event) => {
   if (document.querySelector('[data-keeps-input=unsaved]')) event.preventDefault();
 });
 
+// Another language loads the page again. What was typed waits in the tab's storage until then.
+document.addEventListener('submit', ({ target }) => {
+  const fields = [...document.querySelectorAll('[data-keeps-input] :is(input, textarea)[id]')];
+  if (target.id !== 'language-form' || !fields.length) return;
+  sessionStorage.setItem('typed', JSON.stringify(fields.map(({ id, value }) => ({ id, value }))));
+  for (const { form } of fields) form.dataset.keepsInput = '';
+});
+document.addEventListener('DOMContentLoaded', () => {
+  if (!document.querySelector('[data-keeps-input]')) return;
+  for (const { id, value } of JSON.parse(sessionStorage.getItem('typed') ?? '[]')) {
+    const field = document.getElementById(id);
+    if (!field?.form || field.value === value) continue;
+    field.value = value;
+    field.form.dataset.keepsInput = 'unsaved';
+    field.closest('details')?.setAttribute('open', '');
+  }
+  sessionStorage.removeItem('typed');
+});
+
 /** Says why a form was not sent. `response` is an error page, if there was an answer. */
 async function showNotSent(form, response) {
   const errorPage = new DOMParser().parseFromString(await response?.text() ?? '', 'text/html');
