@@ -146,7 +146,7 @@ class Incident(unittest.TestCase):
         found = self.follow("Step 1: look at the endpoints", url="/broken")
         self.assertRegex(found, rf"^WORKSPACE .*\nacme +{self.disabled} .* http://127.0.0.1:\d+/broken\n$")
         first = self.follow("Step 1: look at the endpoints", workspace="acme")
-        self.assertRegex(first, rf"{self.disabled} +disabled \(quota\) +\d+ +\d.*failed 500")
+        self.assertRegex(first, rf"{self.disabled} +disabled \(quota\) +\S+ \(server_error\) +\d+ +\d.*failed 500")
         second = self.follow("Step 2: see why attempts fail or take long", workspace="acme", endpoint=self.disabled)
         self.assertRegex(second, r" failed +500 +\d+ .*out of disk space")
         for line in ('"message":"attempt failed"', '"message":"endpoint disabled"'):
@@ -156,7 +156,7 @@ class Incident(unittest.TestCase):
         self.publish("globex", 200)
         until("a slow delivery", lambda: self.state("globex")["last_attempt"])
         first = self.follow("Step 1: look at the endpoints", workspace="globex")
-        self.assertRegex(first, rf"{self.slow} +enabled +[1-9]\d* +\d.* delivered 200 in 1[5-9]\d\d ms ")
+        self.assertRegex(first, rf"{self.slow} +enabled +(healthy|behind.*?) +[1-9]\d* +\d.* delivered 200 in 1[5-9]\d\d ms ")
         second = self.follow("Step 2: see why attempts fail or take long", workspace="globex", endpoint=self.slow)
         self.assertRegex(second, r" delivered +200 +1[5-9]\d\d ")
 
@@ -164,7 +164,7 @@ class Incident(unittest.TestCase):
         self.publish("initech", 1, event_type="message.sennt", event_id="misspelt")
         until("the rejected message", lambda: "misspelt" in str(self.site.api("GET", "/v1/rejected")))
         first = self.follow("Step 1: look at the endpoints", workspace="initech")
-        self.assertRegex(first, rf"{self.rejected} +enabled +0 +- +- +http")
+        self.assertRegex(first, rf"{self.rejected} +enabled +new +0 +- +- +http")
         self.publish("initech", 1, event_id="well-spelt")
         until("the delivery", lambda: self.state("initech")["last_attempt"])
         third = self.follow("Step 3: see where the events are", workspace="initech", endpoint=self.rejected)

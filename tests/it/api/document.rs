@@ -19,8 +19,13 @@ include-method = "GET"
 checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "404", "409", "422", "429", "5xx"]
 
 [[operations]]
-include-operation-id = ["erase_contact"]
+include-operation-id = ["erase_contact", "recover_host"]
 checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "404", "409", "422", "429", "5xx"]
+
+# The workspace of a recall must exist, and its period must end within a day.
+[[operations]]
+include-operation-id = ["recall_events"]
+checks.positive_data_acceptance.expected-statuses = ["2xx", "401", "403", "409", "422", "429", "5xx"]
 
 # Only a new workspace needs a plan.
 [[operations]]
