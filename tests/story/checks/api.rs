@@ -33,8 +33,12 @@ impl<F: FrontEnds> Comparison<'_, F> {
         }
         let waiting = self.sequence.iter().filter(|entry| entry["state"] == "waiting").count();
         let backlog = &self.endpoint["backlog"];
-        self.findings
-            .expect("the backlog is what waits", backlog["events"] == waiting, || format!("{backlog}, {waiting}"));
+        // An erased event counts until its turn. The archive does not list it.
+        let is_unlisted = |id: &&String| !self.sequence.iter().any(|entry| id_of(entry) == *id);
+        let is_archived = backlog["archived"].as_u64().is_some_and(|archived| archived > 0);
+        let unlisted = if is_archived { truth.erased.iter().filter(is_unlisted).count() } else { 0 };
+        let is_true = (waiting..=waiting + unlisted).any(|events| backlog["events"] == events);
+        self.findings.expect("the backlog is what waits", is_true, || format!("{backlog}, {waiting}"));
     }
 
     async fn attempts(&mut self) {
