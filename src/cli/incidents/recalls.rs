@@ -10,7 +10,7 @@ use futures_util::{StreamExt, stream};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::process::clock::rfc3339;
 use reqwest::Method;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use self::deliveries::Deliveries;
 use crate::cli::client::{Api, Client, Record, Refusal, encoded, endpoint_path};
@@ -94,7 +94,7 @@ struct List {
 struct Undo {
     /// Id of the recall
     id: String,
-    /// Print the recall as one line of JSON, with the number of events that were `resent`
+    /// Print the recall as one line of JSON, with the number of events that are `resent`
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -174,55 +174,55 @@ async fn undo(options: Undo) -> anyhow::Result<()> {
     eprintln!("the recall is undone, and its waiting events are sent; looking for those that were skipped");
     tokio::time::sleep(TAKES_EFFECT_WITHIN).await;
     let found = Deliveries::of(&client, &recall).await?;
-    let mut by_endpoint = BTreeMap::<String, usize>::new();
+    let mut by_endpoint = BTreeMap::<_, usize>::new();
     for delivery in found.all.iter().filter(|delivery| delivery.reason.as_deref() == Some("recalled")) {
-        *by_endpoint.entry(endpoint_path(&delivery.workspace, &delivery.endpoint)).or_default() += 1;
+        *by_endpoint.entry((&delivery.workspace, &delivery.endpoint)).or_default() += 1;
     }
     let skipped: usize = by_endpoint.values().sum();
+    let replay = async |((workspace, endpoint), events)| {
+        let result = replay_skipped(&client, &recall, &endpoint_path(workspace, endpoint), events).await;
+        (format!("{workspace} {endpoint}"), events, result)
+    };
+    let mut results = stream::iter(by_endpoint).map(replay).buffer_unordered(ENDPOINTS_AT_ONCE);
+    let mut resent = 0;
+    let progress = Progress::default();
+    while let Some((endpoint, events, result)) = results.next().await {
+        let (taken, cause) = match result {
+            Ok(taken) => (taken, "the payload is not kept, or another recall applies".to_owned()),
+            Err(error) => (0, error.downcast::<Refusal>().map_or_else(|other| other.to_string(), |it| it.detail)),
+        };
+        resent += taken;
+        if taken < events {
+            eprintln!("{endpoint}: {}: {}", count(events - taken, "event"), printable(&cause));
+        }
+        progress.report(|| format!("replays have begun for {resent} of {skipped} events"));
+    }
+    drop(results);
+    if options.json {
+        output::print(&output::json_lines([&recall.with_value("resent", &resent.into())]))?;
+    } else {
+        output::print(&format!("replays resend {}, as soon as their endpoints take them\n", count(resent, "event")))?;
+    }
+    if resent < skipped {
+        bail!("no replay was started for {}, for the reasons above", count(skipped - resent, "event"));
+    }
+    found.require_complete()
+}
+
+/// Starts a replay of the events that an endpoint has skipped. Returns how many of them it takes.
+async fn replay_skipped(client: &Client, recall: &Record, endpoint: &str, skipped: usize) -> anyhow::Result<usize> {
+    let path = format!("{endpoint}/replay");
     let filter = json!({
         "state": "recalled",
         "event_types": recall.value("event_types"),
         "since": recall.value("since"),
         "until": recall.value("until"),
     });
-    let request = json!({"archive": true, "filter": filter});
-    let replay = async |(path, events): (String, usize)| (events, start_replay(&client, &path, &request).await);
-    let mut results = stream::iter(by_endpoint).map(replay).buffer_unordered(ENDPOINTS_AT_ONCE);
-    let mut resent = 0;
-    let mut failures = BTreeMap::<String, usize>::new();
-    let progress = Progress::default();
-    while let Some((events, result)) = results.next().await {
-        let (matched, cause) = match result {
-            Ok(matched) => (matched.min(events), "the payload is not kept, or another recall applies".to_owned()),
-            Err(cause) => (0, cause),
-        };
-        resent += matched;
-        if matched < events {
-            *failures.entry(cause).or_default() += events - matched;
-        }
-        progress.report(|| format!("{resent} of {skipped} resent"));
+    // Only a dry run says whether its number is an estimate.
+    let counted = client.post(&path, &json!({"archive": true, "filter": filter, "dry_run": true})).await?;
+    client.post(&path, &json!({"archive": true, "filter": filter})).await?;
+    if counted.value("partial") == true {
+        return Ok(skipped);
     }
-    if options.json {
-        output::print(&output::json_lines([&recall.with_value("resent", &resent.into())]))?;
-    } else {
-        output::print(&format!("{} resent\n", count(resent, "event")))?;
-    }
-    for (cause, events) in failures {
-        eprintln!("{}: {}", count(events, "event"), printable(&cause));
-    }
-    if resent < skipped {
-        bail!("{} could not be resent, for the reasons above", count(skipped - resent, "event"));
-    }
-    found.require_complete()
-}
-
-/// Returns the number of the replay's events, or why it was refused.
-async fn start_replay(client: &Client, endpoint_path: &str, request: &Value) -> Result<usize, String> {
-    match client.post(&format!("{endpoint_path}/replay"), request).await {
-        Ok(replay) => Ok(replay.value("matched").as_u64().unwrap_or_default() as usize),
-        Err(error) => Err(match error.downcast::<Refusal>() {
-            Ok(refusal) => refusal.detail,
-            Err(error) => error.to_string(),
-        }),
-    }
+    Ok(skipped.min(counted.value("matched").as_u64().unwrap_or_default() as usize))
 }

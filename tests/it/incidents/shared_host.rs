@@ -1,8 +1,9 @@
 //! A host that many customers share is down, and returns with a rate limit.
 
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use recadero_core::process::clock::rfc3339;
 use serde_json::{Value, json};
 
 use super::Installation;
@@ -107,4 +108,25 @@ async fn the_owner_of_an_endpoint_on_a_busy_host_is_not_advised_to_set_a_rate() 
     it.service.until_endpoint(&endpoints[0], "it is limited", |shown| is_left_alone(&shown["report"])).await;
     let shown = it.service.get_endpoint(&endpoints[0]).await["report"].to_string();
     assert!(shown.contains("You do not need to do anything") && !shown.contains("maximum rate"), "{shown}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_recovery_from_an_earlier_time_says_that_a_running_one_lacks_its_events() {
+    let it = Installation::start(&[("RECADERO_RETRY_DELAYS", "50ms")]).await;
+    let host = Receiver::start(|_| Response::status(500)).await;
+    let endpoints = it.connect(0..1, &host).await;
+    let mut between = String::new();
+    for (number, event) in events(2).into_iter().enumerate() {
+        between = rfc3339(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64);
+        it.publish(&endpoints, &[event]).await;
+        it.service.until_endpoint(&endpoints[0], "it is dropped", |it| it["dropped"]["events"] == number + 1).await;
+    }
+    host.respond_with(|_| Response::status(429));
+    let path = format!("/v1/hosts/127.0.0.1:{}/recover", host.port());
+    let recover = async |since: &str| it.service.call("POST", &path, json!({"since": since})).await["data"][0].clone();
+    let first = recover(&between).await;
+    assert_eq!((&first["replayed"], &first["left"]), (&json!(1), &json!(1)), "{first}");
+    let second = recover("2020-01-01").await;
+    assert!(second["error"].as_str().is_some_and(|error| error.contains("is running")), "{second}");
 }

@@ -233,7 +233,7 @@ impl Service {
         let running = self.find_replay(workspace, id).await?.filter(|replay| replay.state == ReplayState::Running);
         let sends_all = |it: &Replay| {
             let is_own = it.filter.dropped == Some(true) && it.filter.exclude_discarded && it.filter.takes_any_event();
-            is_own && it.counts().failed == 0
+            is_own && it.filter.period().start <= since_ms && it.counts().failed == 0
         };
         if running.as_ref().is_some_and(sends_all) {
             // The recovery is repeated, and the replay of its last run has not ended.

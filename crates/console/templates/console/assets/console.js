@@ -135,7 +135,6 @@ document.addEventListener('submit', ({ target }) => {
   for (const { form } of fields) form.dataset.keepsInput = '';
 });
 document.addEventListener('DOMContentLoaded', () => {
-  if (!document.querySelector('[data-keeps-input]')) return;
   for (const { id, value } of JSON.parse(sessionStorage.getItem('typed') ?? '[]')) {
     const field = document.getElementById(id);
     if (!field?.form || field.value === value) continue;
