@@ -481,7 +481,10 @@ async fn dropped_events_are_resent_one_by_one_or_by_time_span(kind: StoreKind) {
             "a repeated form does not start it again"
         );
         let page = browser.get(&console_path).await.text;
-        assert!(page.contains("Resending 1 event.") && page.contains("Resending events: 0 of 1 delivered"), "{page}");
+        assert!(
+            page.contains("Started to resend 1 event.") && page.contains("Resending events: 0 of 1 delivered"),
+            "{page}"
+        );
     }
     assert_eq!(location(&browser.send(&page, &format!("{replay}/cancel"), &[]).await), console_path);
     let page = browser.get(&console_path).await.text;

@@ -103,7 +103,7 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
         await until("the day to arrive", () => receiver.requests.length >= EVENTS);
         // With so short a log, the page cannot say that all were delivered.
         await page.getByText(new RegExp(`Resend finished: \\d+ of ${EVENTS} delivered`)).waitFor();
-        await page.getByText(/Waiting: 0 · Failed: 0 · Result not recorded: \d+/).waitFor();
+        await page.getByText(/Remaining: 0 · Failed: 0 · Result not recorded: \d+/).waitFor();
         await user.checkPage("history-resent");
         assert.deepEqual(receiver.deliveredIds(), ofTheDay);
         const numbers = receiver.requests.map(({ headers }) => Number(headers["x-webhook-original-sequence"]));

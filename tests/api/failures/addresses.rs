@@ -76,7 +76,7 @@ async fn links_to_send(service: &Service) -> usize {
 async fn a_customer_adds_an_address_which_only_the_button_behind_its_link_confirms(kind: StoreKind) {
     let service = start(kind).await;
     let token = service.token("acme", false).await;
-    for invalid in ["", "ana", "a@b.test, c@d.test", "a@b.test\r\nBcc: c@d.test"] {
+    for invalid in ["", "ana", "ana@acme", "a@b.test, c@d.test", "a@b.test\r\nBcc: c@d.test"] {
         assert!(add(&service, "acme", invalid).await.problem().starts_with("422 invalid_body address"), "{invalid}");
     }
     assert!(add(&service, "without-plan", "ana@acme.test").await.problem().starts_with("403 plan_required"));

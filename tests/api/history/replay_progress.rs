@@ -105,7 +105,7 @@ async fn a_resend_while_another_runs_shows_the_running_one(kind: StoreKind) {
     for fields in [&[("state", "dropped")][..], &[("state", "dropped"), ("confirmed", "1")]] {
         let pressed = browser.send(&page, &path, fields).await;
         let shown = browser.get(location(&pressed)).await.text;
-        for text in ["A resend is already running", "0 of 3 delivered", "Waiting: 3", "Stop resending"] {
+        for text in ["A resend is already running", "0 of 3 delivered", "Remaining: 3", "Stop resending"] {
             assert!(shown.contains(text), "{text}: {shown}");
         }
     }

@@ -166,7 +166,7 @@ async fn results_of_forms_are_translated_into_spanish(kind: StoreKind) {
         ("disable", vec![], "Webhook deshabilitado."),
         ("enable", vec![("backlog", "discard")], "Webhook habilitado. 1 evento descartado."),
         ("events/1/resend", vec![], "El evento se reenviará."),
-        ("replay", vec![("state", "dropped"), ("confirmed", "1")], "1 evento se reenviará."),
+        ("replay", vec![("state", "dropped"), ("confirmed", "1")], "Se ha iniciado el reenvío de 1 evento."),
         ("delete", vec![], "Webhook eliminado. 1 evento descartado."),
     ] {
         let done = browser.send(&page, &format!("{console_path}/{path}"), &fields).await;

@@ -31,7 +31,7 @@ module.exports = (shared) => describe("resending", { concurrency: false }, () =>
         return {
             delivered: number(/Entregados: (\d+)/),
             total: number(/Entregados: \d+ de (\d+)/),
-            waiting: number(/En espera: (\d+)/),
+            waiting: number(/Pendientes: (\d+)/),
             failed: number(/Fallidos: (\d+)/),
             unsent: number(/Sin enviar: (\d+)/),
         };
@@ -39,7 +39,7 @@ module.exports = (shared) => describe("resending", { concurrency: false }, () =>
     const stop = async () => {
         await press("Detener el reenvío");
         await page.getByText("Reenvío detenido").waitFor();
-        await page.locator("#replay").getByText("En espera: 0").waitFor();
+        await page.locator("#replay").getByText("Pendientes: 0").waitFor();
     };
 
     before(async () => {

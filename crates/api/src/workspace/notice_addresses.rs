@@ -198,7 +198,9 @@ impl Service {
         locale: Option<&str>,
     ) -> Result<AddressView, Problem> {
         let address = clean(typed);
-        if !is_mail_address(&address) {
+        // A customer's address at a host without a domain is a slip.
+        let has_domain = address.rsplit_once('@').is_some_and(|(_, host)| host.contains('.'));
+        if !is_mail_address(&address) || !has_domain {
             let sentence = "must be one e-mail address, such as ops@example.com";
             let problem = Problem::with_field(Code::InvalidBody, "address", sentence);
             return Err(problem.with_reason(ProblemReason::InvalidMailAddress));

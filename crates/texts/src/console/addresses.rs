@@ -23,7 +23,7 @@ texts! {
         set_by_platform { en: "Set by the platform", es: "Definida por la plataforma" }
         confirmed { en: "Confirmed", es: "Confirmada" }
         unconfirmed { en: "Not confirmed", es: "Sin confirmar" }
-        link_waiting { en: "The e-mail with the link has not been sent yet.", es: "El correo con el enlace aún no se ha enviado." }
+        link_waiting { en: "The e-mail with the link is on its way.", es: "El correo con el enlace está en camino." }
         link_sent {
             en: "We sent the link. If it is missing, look in the spam folder.",
             es: "Hemos enviado el enlace. Si no lo encuentras, revisa la carpeta de spam.",

@@ -107,7 +107,7 @@ texts! {
         waiting_events { en: "Queued events", es: "Eventos en cola" }
         payloads { en: "Delivered or skipped events", es: "Eventos entregados u omitidos" }
         /// The same beside the history, which has the older ones too.
-        recent_payloads { en: "Recently delivered or skipped", es: "Entregados u omitidos recientemente" }
+        recent_payloads { en: "Extra copies of the latest events", es: "Copias adicionales de los últimos eventos" }
         archived_events { en: "Events in the history", es: "Eventos del historial" }
         at_least(events: u64) {
             en: format!("At least {events}. We could not count all, but have erased all."),

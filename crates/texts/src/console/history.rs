@@ -460,7 +460,7 @@ texts! {
                 }
             }
         }
-        started_uncounted { en: "Resending any events that match.", es: "Se reenviarán los eventos que coincidan." }
+        started_uncounted { en: "Started to resend the events that match.", es: "Se ha iniciado el reenvío de los eventos que coincidan." }
         back { en: "Go back", es: "Volver" }
         since { en: "Received since", es: "Recibidos desde" }
         until { en: "Received until", es: "Recibidos hasta" }
@@ -479,8 +479,8 @@ texts! {
             es: "Este webhook está deshabilitado. Los eventos se enviarán cuando lo habilites.",
         }
         started(matched: u64) {
-            en: format!("Resending {}.", En.events(matched)),
-            es: count(matched, "evento se reenviará.", "eventos se reenviarán."),
+            en: format!("Started to resend {}.", En.events(matched)),
+            es: format!("Se ha iniciado el reenvío de {}.", Es.events(matched)),
         }
         /// How many events were delivered, and how many there are in total.
         running(delivered: u64, total: u64) {
@@ -495,14 +495,15 @@ texts! {
             en: format!("Resend stopped: {delivered} of {total} delivered"),
             es: format!("Reenvío detenido. Entregados: {delivered} de {total}"),
         }
-        /// A number follows each of these four.
-        waiting { en: "Waiting", es: "En espera" }
+        /// A number follows each of these four. The first is not the backlog, which has only a few of the copies.
+        waiting { en: "Remaining", es: "Pendientes" }
         failed { en: "Failed", es: "Fallidos" }
         unsent { en: "Not sent", es: "Sin enviar" }
         unknown { en: "Result not recorded", es: "Sin resultado registrado" }
         unsent_after_stop {
-            en: "You can resend the remaining events later. Those that were dropped are still dropped.",
-            es: "Puedes reenviar los eventos restantes más adelante. Los que estaban descartados siguen descartados.",
+            en: "Dropped events that were not sent are still dropped. A new resend of delivered events starts from the first one.",
+            es: "Los descartados que no se enviaron siguen descartados. Un nuevo reenvío de eventos entregados empieza por el \
+                 primero.",
         }
         unsent_because_gone {
             en: "Some events were deleted, withdrawn or sent in another way before their turn came.",
