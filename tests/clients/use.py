@@ -29,7 +29,8 @@ threading.Thread(target=receiver.serve_forever, daemon=True).start()
 client = recadero.ApiClient(recadero.Configuration(host=URL, access_token=TOKEN))
 workspaces, endpoints, logs = recadero.WorkspacesApi(client), recadero.EndpointsApi(client), recadero.LogsApi(client)
 
-assert workspaces.set_workspace("py", recadero.NewWorkspace(plan="any", notify=["josé@a.example"])).id == "py"
+settings = recadero.NewWorkspace(plan="any", notify=["josé@a.example"])
+assert workspaces.set_workspace("py", new_workspace=settings).id == "py"
 settings = {
     "url": f"http://127.0.0.1:{receiver.server_port}/",
     "events": ["order.*"],

@@ -3,6 +3,7 @@
 //! `RECADERO_TEST_OLD` names the program of an earlier release, which then runs beside those that come and go.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use super::consumers::until_consumers;
 use super::{REJECTED, receiver};
@@ -151,12 +152,16 @@ async fn no_queue_moves_once_each_router_has_its_share() {
     site.shares(&[&first]).await;
     let second = site.installation.serve().await;
     let moves = || [&first, &second].map(|router| router.log().matches("passes its queue on").count());
-    until("half of the queues have moved", TIMEOUT, async || moves()[0] == QUEUES / 2).await;
+    site.until_shared(&first, &second).await;
+    // A queue that is passed on before the other router has subscribed comes back, and moves at the next check.
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    let settled = moves()[0];
+    assert!(settled >= QUEUES / 2, "{settled}");
     // These take about eight seconds, in which each router checks its share four times.
     for _ in 0..5 {
         site.until_shared(&first, &second).await;
     }
-    assert_eq!(moves(), [QUEUES / 2, 0]);
+    assert_eq!(moves(), [settled, 0]);
     site.verify(traffic).await;
 }
 
