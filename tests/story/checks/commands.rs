@@ -12,7 +12,8 @@ impl<F: FrontEnds> Comparison<'_, F> {
             let line = shown.lines().find(|line| line.starts_with(label));
             let count = line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok());
             let agrees = count == self.endpoint[field]["events"].as_u64();
-            self.findings.expect("`endpoints show` has the numbers of the API", agrees, || shown.clone());
+            let evidence = || format!("{field}: {}\n{shown}", self.endpoint[field]);
+            self.findings.expect("`endpoints show` has the numbers of the API", agrees, evidence);
         }
         if !truth.has_archive {
             return;

@@ -13,6 +13,8 @@ use crate::rig::{TIMEOUT, until};
 /// A workspace whose id has one owner after another.
 const PASSING: &str = "/v1/workspaces/passing";
 
+pub const SHORT_RETENTION: &str = "2d";
+
 fn copy_folder(from: &Path, to: &Path) {
     std::fs::create_dir(to).unwrap();
     for entry in from.read_dir().unwrap().map(Result::unwrap) {
@@ -81,7 +83,7 @@ impl Life {
         let files =
             Vec::from_iter(folders.flat_map(|folder| folder.read_dir().unwrap()).map(|file| file.unwrap().path()));
         let files = Vec::from_iter(files.into_iter().filter(|file| file.extension().is_some_and(|it| it == "rca")));
-        let retention = std::mem::replace(&mut self.site.retention, "2d");
+        let retention = std::mem::replace(&mut self.site.retention, SHORT_RETENTION);
         self.let_days_pass().await;
         until("the files have expired", 2 * TIMEOUT, async || files.iter().all(|file| !file.exists())).await;
         self.customers.archived.clear();

@@ -37,6 +37,8 @@ pub struct Customers {
     pub answered: Arc<Mutex<Vec<Received>>>,
     /// The events that may be missing, each with the words of its row in the manual's table.
     pub excused: BTreeMap<String, &'static str>,
+    /// The number of events in the ledger that are days old.
+    pub aged: usize,
     /// The events whose attempts the current archive has.
     pub archived: BTreeSet<String>,
     pub erased: BTreeMap<u64, Instant>,
@@ -90,6 +92,7 @@ impl Customers {
             accepted,
             answered,
             excused: BTreeMap::new(),
+            aged: 0,
             archived: BTreeSet::new(),
             erased: BTreeMap::new(),
             settings: Vec::new(),
@@ -103,6 +106,11 @@ impl Customers {
     /// Allows the events from this place in the ledger on to be missing.
     pub fn excuse(&mut self, from: usize, words: &'static str) {
         self.excused.extend(self.ledger.0[from..].iter().map(|event| (event.id.clone(), words)));
+    }
+
+    /// Allows the events that are days old to be missing.
+    pub fn excuse_aged(&mut self, words: &'static str) {
+        self.excused.extend(self.ledger.0[..self.aged].iter().map(|event| (event.id.clone(), words)));
     }
 }
 

@@ -7,6 +7,7 @@ use tempfile::TempDir;
 use tokio::time::sleep;
 
 use super::Life;
+use super::archive::SHORT_RETENTION;
 use super::customers::{FAILING, STEADY, new_token};
 use super::site::start_redis;
 use crate::rig::{TIMEOUT, until};
@@ -15,9 +16,16 @@ use crate::rig::{TIMEOUT, until};
 const A_MOMENT: Duration = Duration::from_millis(2500);
 
 /// Rows of docs/operations/lost-events.md.
-const LOST_WRITES: &str = "A crash or failover [loses the last writes]";
+const LOST_WRITES: &str = "A failover [loses the last writes]";
 const LOST: &str = "Redis comes back empty or from a backup";
-const EXPIRED: &str = "It has waited 72 hours";
+const EXPIRED: &str = "dropped as `backlog_age`";
+
+#[test]
+fn the_manual_has_each_way_to_lose_an_event() {
+    for words in ["Its last attempt fails", LOST_WRITES, LOST, EXPIRED] {
+        assert!(include_str!("../../../../docs/operations/lost-events.md").contains(words), "{words}");
+    }
+}
 
 pub struct Backup {
     disk: TempDir,
@@ -67,6 +75,7 @@ impl Life {
             std::fs::remove_dir_all(self.site.path("files")).unwrap();
             std::fs::create_dir(self.site.path("files")).unwrap();
             self.customers.archived.clear();
+            self.customers.excuse_aged(EXPIRED);
         }
     }
 
@@ -244,14 +253,22 @@ impl Life {
         self.site.stop().await;
         self.site.ahead_s += 4 * 86_400;
         self.site.redis.shift_clock(self.site.ahead_s);
-        self.customers.excuse(0, EXPIRED);
+        self.customers.aged = self.customers.ledger.0.len();
+        // Events wait for 72 hours, or as long as the archive keeps them.
+        let have_expired = !self.site.has_archive || self.site.retention == SHORT_RETENTION;
+        if have_expired {
+            self.customers.excuse_aged(EXPIRED);
+        }
         self.backup = None;
         self.site.restart().await;
         self.customers.token = new_token(&self.site).await;
         let failing = &self.customers.endpoints[FAILING];
         if self.site.get(failing).await["status"] == "disabled" {
-            until("all events have expired", TIMEOUT, async || self.site.get(failing).await["backlog"]["events"] == 0)
-                .await;
+            if have_expired {
+                let is_empty = async || self.site.get(failing).await["backlog"]["events"] == 0;
+                until("all events have expired", TIMEOUT, is_empty).await;
+            }
+            // The automatic recovery has ended.
             self.site.api("POST", &format!("{failing}/enable"), json!({})).await;
         }
     }
