@@ -24,6 +24,10 @@ const TAKES_EFFECT_WITHIN: Duration = Duration::from_secs(2);
 /// The number of endpoints to which events are resent at the same time.
 const ENDPOINTS_AT_ONCE: usize = 8;
 
+/// Why a replay that has begun counts fewer events than its endpoint has skipped.
+const NOT_FOUND: &str = "the payload is not kept, another recall applies, or the period is too long to count; \
+                         the endpoint's replay shows what it sends";
+
 const EXAMPLES: &str = "\
 Examples:
   recadero events recall --type contact.updated --since 20m --all-workspaces --dry-run   See who got which
@@ -188,7 +192,7 @@ async fn undo(options: Undo) -> anyhow::Result<()> {
     let progress = Progress::default();
     while let Some((endpoint, events, result)) = results.next().await {
         let (taken, cause) = match result {
-            Ok(taken) => (taken, "the payload is not kept, or another recall applies".to_owned()),
+            Ok(taken) => (taken, NOT_FOUND.to_owned()),
             Err(error) => (0, error.downcast::<Refusal>().map_or_else(|other| other.to_string(), |it| it.detail)),
         };
         resent += taken;
@@ -204,7 +208,7 @@ async fn undo(options: Undo) -> anyhow::Result<()> {
         output::print(&format!("replays resend {}, as soon as their endpoints take them\n", count(resent, "event")))?;
     }
     if resent < skipped {
-        bail!("no replay was started for {}, for the reasons above", count(skipped - resent, "event"));
+        bail!("{} may not be resent, for the reasons above", count(skipped - resent, "event"));
     }
     found.require_complete()
 }
@@ -221,8 +225,7 @@ async fn replay_skipped(client: &Client, recall: &Record, endpoint: &str, skippe
     // Only a dry run says whether its number is an estimate.
     let counted = client.post(&path, &json!({"archive": true, "filter": filter, "dry_run": true})).await?;
     client.post(&path, &json!({"archive": true, "filter": filter})).await?;
-    if counted.value("partial") == true {
-        return Ok(skipped);
-    }
-    Ok(skipped.min(counted.value("matched").as_u64().unwrap_or_default() as usize))
+    let matched = counted.value("matched").as_u64().unwrap_or_default() as usize;
+    let is_estimate = counted.value("partial") == true && matched > 0;
+    Ok(if is_estimate { skipped } else { skipped.min(matched) })
 }

@@ -156,7 +156,7 @@ async fn no_queue_moves_once_each_router_has_its_share() {
     // A queue that is passed on before the other router has subscribed comes back, and moves at the next check.
     tokio::time::sleep(Duration::from_secs(5)).await;
     let settled = moves()[0];
-    assert!(settled >= QUEUES / 2, "{settled}");
+    assert!((QUEUES / 2..=2 * QUEUES).contains(&settled), "{settled}");
     // These take about eight seconds, in which each router checks its share four times.
     for _ in 0..5 {
         site.until_shared(&first, &second).await;
