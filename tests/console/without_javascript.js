@@ -95,7 +95,7 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
         await page.getByRole("heading", { name: /Resend \d events?/ }).waitFor();
         await user.checkPage("no-javascript-resend");
         await page.getByRole("button", { name: "Resend" }).click();
-        await waitForMessage("Resending");
+        await waitForMessage("Started to resend 1 event.");
         await until("event two to be delivered", () => receiver.deliveredIds().includes("two"));
     });
 

@@ -18,10 +18,13 @@ const HTTP_ERROR = /^Failed to load resource: the server responded/;
 /** The window widths at which no page may scroll horizontally. */
 const WIDTHS = [1440, 1280, 1024, 768, 360];
 
-/** Starts a browser without a profile, cookies or background requests. `more` are further arguments. */
+/**
+ * Starts a browser without a profile, cookies or background requests. `more` are further arguments.
+ * The headless shell has no windows. The full browser would render an address bar for each user, in further processes.
+ */
 function launch(more = []) {
     return chromium.launch({
-        executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+        executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium-headless-shell",
         args: [
             "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
             "--disable-component-update", "--disable-sync", ...more,
