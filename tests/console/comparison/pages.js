@@ -20,11 +20,13 @@ const NOT_PAGES = ["/", "/console", "/accent.css", "/assets/{name}", "/body", "/
 const TAKEN_OTHERWISE = ["/demo", "/created", "/enter", "/replay", "/secret"];
 /** The ends of the routes for a webhook that is behind, which the scene lacks. behind.js takes their pictures. */
 const NOT_IN_SCENE = ["/speed-up", "/slow-down"];
+/** The route that needs the link of an e-mail, by the name of its constant. notices/addresses.js takes its picture. */
+const FROM_MAIL = "CONFIRMATION_PAGE";
 
 function getRoutes() {
     const files = fs.readdirSync(SOURCE, { recursive: true }).filter((file) => file.endsWith(".rs"));
     const source = files.map((file) => fs.readFileSync(path.join(SOURCE, file), "utf8")).join("\n");
-    const routes = [...source.matchAll(/\.route\(\s*"([^"]+)",\s*((?:\w+\([\w:]+\)\s*\.?)+)/g)];
+    const routes = [...source.matchAll(/\.route\(\s*"?([^",]+)"?,\s*((?:\w+\([\w:]+\)\s*\.?)+)/g)];
     assert.equal(routes.length, source.split(".route(").length - 1, "a route of the console has an unknown form");
     return routes.filter(([, , handlers]) => /\bget\(/.test(handlers)).map(([, route]) => route).sort();
 }
@@ -97,7 +99,7 @@ function otherPages(scene) {
 }
 
 function allPages(scene) {
-    const leftOut = [...NOT_PAGES, ...TAKEN_OTHERWISE, ...NOT_IN_SCENE];
+    const leftOut = [...NOT_PAGES, ...TAKEN_OTHERWISE, ...NOT_IN_SCENE, FROM_MAIL];
     const routes = getRoutes().filter((route) => !leftOut.some((end) => route.endsWith(end)));
     return [...routes.flatMap((route) => pagesOf(route, scene)), ...otherPages(scene)];
 }
