@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::failover::start_replica;
 use super::installation::{Installation, create_endpoints, key, metric, set_plan, until_idle};
-use super::proxy::Proxy;
+use super::proxy::{Mode, Proxy};
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, sized};
 use crate::command_line::doctor::start_name_server;
@@ -171,6 +171,47 @@ async fn start_router_during_failover(replicas: usize) {
     let _deliverer = installation.with("RECADERO_ROLES", "deliverer").serve().await;
     ledger.wait_for_arrival(&receiver, TIMEOUT).await;
     ledger.verify(&receiver, &[1]).report(&[("replicas", replicas.into())]);
+}
+
+/// The process never sees the replica of the second primary, which joins and is promoted while the proxy is away.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_immediate_failback_behind_a_proxy_loses_nothing() {
+    let servers = start_replicated(1).await;
+    let (first, second) = (&servers[0], &servers[1]);
+    let sentinel = Sentinel::start_with(first.port(), "sentinel down-after-milliseconds main 30000").await;
+    let receiver = Receiver::start(|_| Response::ok().after(Duration::from_millis(500))).await;
+    let (proxy, rabbit) = tokio::join!(Proxy::to(first.port()), Rabbit::shared());
+    let process = Installation::durable(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url()).serve().await;
+    create_endpoints(&process, &receiver, &[1]).await;
+    let promote = async |server: &Redis| {
+        until("the Sentinel knows the replica", TIMEOUT, async || sentinel.replicating().await == 1).await;
+        until("the failover begins", TIMEOUT, async || sentinel.fail_over().await).await;
+        until("the replica is promoted", TIMEOUT, async || is_primary(server).await).await;
+    };
+
+    promote(second).await;
+    let ledger = Traffic::start(rabbit.url(), TrafficPlan::new(1, 100)).finish().await;
+    // The process looks for Sentinels when the replica has been gone for two seconds.
+    tokio::time::sleep(Duration::from_secs(4)).await;
+    proxy.set_mode(Mode::BlackHole);
+    until_replicated(&[first, second]).await;
+    promote(first).await;
+    first.cli(&["CONFIG", "RESETSTAT"]).await;
+    proxy.reset();
+    proxy.set_mode(Mode::Pass);
+    let is_asked = async || first.info("commandstats").await.contains("cmdstat_wait");
+    until("the process waits for replicas of the new primary", TIMEOUT, is_asked).await;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert!(is_primary(second).await, "the failback has ended too early for this test");
+    proxy.redirect_to(second.port());
+    proxy.reset();
+    proxy.redirect_to(until_replicated(&[first, second]).await.port());
+    proxy.reset();
+
+    receiver.respond_with(|_| Response::ok());
+    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    ledger.verify(&receiver, &[1]).report(&[]);
 }
 
 /// A primary, followed by its replicas.

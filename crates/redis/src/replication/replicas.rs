@@ -77,8 +77,8 @@ pub struct Replicas {
     asked_all_at: Duration,
     /// Whether Sentinels that cannot be asked were seen on the primary.
     is_watched: bool,
-    /// The server that answered at this address before, and until when.
-    former: Option<(Box<Replicas>, Duration)>,
+    /// The other servers that have recently answered at this address, by their histories, and until when they did.
+    former: BTreeMap<String, (Replicas, Duration)>,
 }
 
 #[derive(Debug)]
@@ -92,16 +92,18 @@ struct Replica {
 impl Replicas {
     /// Turns to the server that has reported this status.
     pub fn select(&mut self, status: &Status, now: Duration) {
-        self.former.take_if(|(_, until)| now >= *until + WATCHED_GRACE);
+        self.former.retain(|_, (_, until)| now < *until + WATCHED_GRACE);
         if self.history == status.history {
             return;
         }
-        let next = match self.former.take() {
-            Some((former, _)) if former.history == status.history => *former,
-            _ => Self { history: status.history.clone(), ..Self::default() },
+        let mut former = std::mem::take(&mut self.former);
+        let next = match former.remove(&status.history) {
+            Some((known, _)) => known,
+            None => Self { history: status.history.clone(), ..Self::default() },
         };
-        let former = std::mem::replace(self, next);
-        self.former = Some((Box::new(former), now));
+        let last = std::mem::replace(self, next);
+        former.insert(last.history.clone(), (last, now));
+        self.former = former;
     }
 
     /// Whether Sentinels on the primary would make writes wait longer.
@@ -183,11 +185,13 @@ impl Replicas {
         self.known.values().all(|replica| replica.is_connected)
     }
 
-    /// Whether the primary that this one has replaced may still answer at the same address, because it has not joined as
-    /// a replica. A change that is confirmed here would be missing from a read there.
+    /// Whether a primary that this one has replaced may still answer at the same address, because it has not joined as
+    /// a replica. A change that is confirmed here would be missing from a read there. That server may also have joined
+    /// unseen and been promoted again, with another history. Then a change here would be lost.
     fn has_rival(&self) -> bool {
-        let Some((former, _)) = &self.former else { return false };
-        former.is_watched && !former.are_connected() && self.known.len() < former.known.len()
+        let is_rival =
+            |former: &Self| former.is_watched && !former.are_connected() && self.known.len() < former.known.len();
+        self.former.values().any(|(former, _)| is_rival(former))
     }
 
     /// Whether the witnesses have to confirm the primary before its status can be relied on.
@@ -230,7 +234,7 @@ impl Replicas {
 
     /// Whether no server at this address has replicas or misses any.
     pub fn is_empty(&self) -> bool {
-        self.known.is_empty() && self.missing() == 0 && self.former.as_ref().is_none_or(|(former, _)| former.is_empty())
+        self.known.is_empty() && self.missing() == 0 && self.former.values().all(|(former, _)| former.is_empty())
     }
 }
 
@@ -307,6 +311,20 @@ mod tests {
         assert!(!replicas.are_enough(0) && !replicas.has_overdue(seconds(30)) && replicas.has_overdue(seconds(31)));
         let joined = Status { history: "promoted".to_owned(), ..status(10, &[("old", 10), ("b", 10)]) };
         replicas.observe(&joined, Some(2), seconds(12));
+        assert!(replicas.are_enough(2));
+    }
+
+    #[test]
+    fn after_a_failback_that_was_not_seen_only_the_primary_with_replicas_confirms() {
+        let named = |history: &str, replicas| Status { history: history.to_owned(), ..status(10, replicas) };
+        let mut replicas = with_two();
+        replicas.observe(&status(20, &[]), Some(0), seconds(1));
+        replicas.set_watched();
+        for (history, second) in [("second", 12), ("third", 13), ("second", 14)] {
+            replicas.observe(&named(history, &[]), Some(0), seconds(second));
+            assert!(!replicas.are_enough(0), "{history} after {second} s");
+        }
+        replicas.observe(&named("third", &[("a", 10), ("b", 10)]), Some(2), seconds(23));
         assert!(replicas.are_enough(2));
     }
 
