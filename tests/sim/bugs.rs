@@ -947,8 +947,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::WithdrawnCopyLosesPlace,
         file: "crates/memory/src/store/state/copies.rs",
-        correct: "self.add_to_dropped_list(former.seq,",
-        wrong: "self.add_to_dropped_list(copy.seq,",
+        correct: "self.add_to_dropped_list(«former.seq»,",
+        wrong: "copy.seq",
     },
     Patch {
         bug: Bug::FollowerSkipsFiles,
