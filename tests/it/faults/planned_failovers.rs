@@ -192,20 +192,18 @@ async fn an_immediate_failback_behind_a_proxy_loses_nothing() {
 
     promote(second).await;
     let ledger = Traffic::start(rabbit.url(), TrafficPlan::new(1, 100)).finish().await;
-    // The process looks for Sentinels when the replica has been gone for two seconds.
-    tokio::time::sleep(Duration::from_secs(4)).await;
+    // These take three seconds, in which the process misses the replica and finds the Sentinel.
+    until_waited_at(first, 12).await;
     proxy.set_mode(Mode::BlackHole);
     until_replicated(&[first, second]).await;
     promote(first).await;
-    first.cli(&["CONFIG", "RESETSTAT"]).await;
     proxy.reset();
     proxy.set_mode(Mode::Pass);
-    let is_asked = async || first.info("commandstats").await.contains("cmdstat_wait");
-    until("the process waits for replicas of the new primary", TIMEOUT, is_asked).await;
-    tokio::time::sleep(Duration::from_secs(1)).await;
-    assert!(is_primary(second).await, "the failback has ended too early for this test");
+    until_waited_at(first, 2).await;
     proxy.redirect_to(second.port());
     proxy.reset();
+    until_waited_at(second, 1).await;
+    assert!(is_primary(second).await, "the failback has ended too early for this test");
     proxy.redirect_to(until_replicated(&[first, second]).await.port());
     proxy.reset();
 
@@ -288,17 +286,30 @@ async fn with_cluster(replicas: usize, failovers: usize) {
 }
 
 async fn is_primary(server: &Redis) -> bool {
-    server.info("replication").await.contains("role:master")
+    info(server, "replication").await.is_some_and(|info| info.contains("role:master"))
+}
+
+/// A section of `INFO`, or `None` if the connection was closed. A Sentinel does that to a server that it reconfigures.
+async fn info(server: &Redis, section: &str) -> Option<String> {
+    Some(redis::from_redis_value(server.query(&["INFO", section]).await.ok()?).unwrap())
+}
+
+/// Waits until a server has got so many more `WAIT` commands.
+async fn until_waited_at(server: &Redis, more: u64) {
+    let calls = async || {
+        let stats = info(server, "commandstats").await?;
+        stats.split_once("cmdstat_wait:calls=")?.1.split_once(',')?.0.parse::<u64>().ok()
+    };
+    let before = calls().await.unwrap_or(0);
+    until("the process waits for replicas", TIMEOUT, async || calls().await >= Some(before + more)).await;
 }
 
 /// Waits until one of the servers is the primary of all others, and returns it.
 async fn until_replicated<'a>(servers: &[&'a Redis]) -> &'a Redis {
     let mut primary = None;
     until("all replicas are in sync", TIMEOUT, async || {
-        // A Sentinel closes all connections of a server that it reconfigures.
-        let infos = join_all(servers.iter().map(|server| server.query(&["INFO", "replication"]))).await;
-        let infos: Vec<String> =
-            infos.into_iter().flatten().map(|info| redis::from_redis_value(info).unwrap()).collect();
+        let infos = join_all(servers.iter().map(|server| info(server, "replication"))).await;
+        let infos: Vec<String> = infos.into_iter().flatten().collect();
         primary = infos
             .iter()
             .position(|info| info.matches("state=online").count() == servers.len() - 1 && info.contains("role:master"));
