@@ -941,8 +941,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::WithdrawnCopyLost,
         file: "crates/memory/src/store/state/copies.rs",
-        correct: "if let Some(former) = event.former_drop {",
-        wrong: "if let Some(former) = event.former_drop.filter(|_| false) {",
+        correct: "if let Some(former) = «event.former_drop» {",
+        wrong: "event.former_drop.filter(|_| false)",
     },
     Patch {
         bug: Bug::WithdrawnCopyLosesPlace,
