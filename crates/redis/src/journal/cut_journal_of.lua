@@ -49,15 +49,18 @@ local function cut_millisecond(from)
   return behind
 end
 
-local index, has_more = first, false
+local index, done_until, has_more = first, first, false
 while partition.bytes - partition.removed_bytes > bytes_max and element_at(index) do
   if index > first and (read_bytes >= BYTES_PER_CALL or index - first >= ELEMENTS_PER_CALL) then
     has_more = true
     break
   end
+  -- The current millisecond can get further elements, so the next call begins with it.
+  local is_current = time_of(elements[index]) == now
   index = cut_millisecond(index)
+  if not is_current then done_until = index end
 end
-local cut_until = workspace .. ' ' .. decimal(partition.removed + index) .. ','
+local cut_until = workspace .. ' ' .. decimal(partition.removed + done_until) .. ','
 call('HSET', partition.key, 'journal_cut_until', cut_until .. table.concat(others))
 if deleted > 0 then call('LREM', partition.journal, deleted, DELETED) end
 if records > 0 then

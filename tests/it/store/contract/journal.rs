@@ -35,6 +35,14 @@ async fn cutting_a_workspace_leaves_the_records_of_others_in_their_places(open: 
     let part = journal.read_journal(partition).await.expect("read_journal");
     let owners: Vec<_> = part.records.iter().map(|(_, record)| record.workspace().cloned()).collect();
     assert_eq!(owners, [None, Some(ws(&other)), None], "the order within the millisecond does not matter");
+
+    for (workspace, id) in [(other.as_str(), "4"), ("w", "5")] {
+        fixture.append(&[fixture.event(workspace, id, None).await]).await;
+        journal.cut_journal_of(&ws("w"), 0).await.expect("cut_journal_of");
+    }
+    let part = journal.read_journal(partition).await.expect("read_journal");
+    let last = part.records.last().map(|(at_ms, record)| (*at_ms, record.workspace()));
+    assert_eq!(last, Some((fixture.now_ms(), None)), "a cut within the millisecond does not matter");
 }
 
 async fn a_journal_is_read_from_any_record_that_it_still_has(open: &Open) {
