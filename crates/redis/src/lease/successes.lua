@@ -14,7 +14,10 @@ function Successes.finish_events(lane, events, body_bytes)
 end
 
 -- The prober or the witness has delivered its event. The other lanes continue one after another.
-function Successes.end_probing(endpoint)
+function Successes.end_probing(delivered)
+  local endpoint = delivered.endpoint
+  -- A postponed witness still counts as waiting while its delivery is recorded.
+  if endpoint.health.witness == delivered.id then endpoint.health.witness = '' end
   Health.dismiss_witness(endpoint)
   endpoint.health.is_probing, endpoint.health.prober, endpoint.health.not_before_ms = 0, '', 0
   for position, lane in ipairs(Health.lanes_in_order_of_waiting(endpoint)) do
@@ -45,7 +48,7 @@ function Successes.record_delivery(lane, request)
   if endpoint.is_restricted == 1 then
     local health = Health.of(endpoint)
     health.awaits_delivery = 0
-    if health.is_probing == 1 and not Health.waits_for_prober(lane) then Successes.end_probing(endpoint) end
+    if health.is_probing == 1 and not Health.waits_for_prober(lane) then Successes.end_probing(lane) end
     local interval_us = Health.token_interval_us(health)
     Pace.speed_up(endpoint)
     Health.renew_tokens(endpoint, interval_us)
