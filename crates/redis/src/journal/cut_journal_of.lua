@@ -55,10 +55,9 @@ while partition.bytes - partition.removed_bytes > bytes_max and element_at(index
     has_more = true
     break
   end
-  -- The current millisecond can get further elements, so the next call begins with it.
-  local is_current = time_of(elements[index]) == now
   index = cut_millisecond(index)
-  if not is_current then done_until = index end
+  -- The last millisecond can get further elements, so the next call begins with it.
+  if element_at(index) then done_until = index end
 end
 local cut_until = workspace .. ' ' .. decimal(partition.removed + done_until) .. ','
 call('HSET', partition.key, 'journal_cut_until', cut_until .. table.concat(others))
