@@ -10,6 +10,7 @@ use crate::store::store_fixture::{SECOND, StoreFixture, ep, ev, lane, lane_of, w
 
 promises! {
     a_retry_can_be_brought_forward,
+    a_ready_lane_waits_for_no_retry_although_the_clock_has_stepped_back,
     an_early_retry_that_fails_is_followed_by_the_usual_wait,
     a_skipped_event_is_dropped_and_the_next_one_is_sent,
     only_an_event_that_waits_for_a_retry_can_be_unblocked,
@@ -43,6 +44,13 @@ async fn a_retry_can_be_brought_forward(open: &Open) {
     let lease = fixture.lease(&lane("ep_a")).await;
     assert_eq!(fixture.deliver_from(lease).await, ["1"]);
     assert_eq!(fixture.deliver_all().await, ["2"]);
+}
+
+async fn a_ready_lane_waits_for_no_retry_although_the_clock_has_stepped_back(open: &Open) {
+    let fixture = fixture_with_failures(open, 1).await;
+    assert!(unblock(&fixture, "1", Unblock::Retry).await);
+    fixture.clock.step(-2_000);
+    assert!(!unblock(&fixture, "1", Unblock::Retry).await);
 }
 
 async fn an_early_retry_that_fails_is_followed_by_the_usual_wait(open: &Open) {
