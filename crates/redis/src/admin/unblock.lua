@@ -12,8 +12,7 @@ local head = waiting_metadata(lane, 0)
 if not head or read_metadata(head).id ~= args.event then return false end
 
 local has_failed = lane.is_tried ~= 0
--- After a step back of the clock, a ready lane is due later too.
-local waits = has_failed and lane.state ~= HELD and lane.state ~= READY and lane.due_ms > now
+local waits = has_failed and is_waiting(lane)
 if args.retries then
   local health = Health.of(lane.endpoint)
   local is_in_pause = lane.endpoint.is_enabled == 1 and health.is_probing == 1 and health.not_before_ms > now

@@ -1,14 +1,18 @@
 -- Makes held lanes ready that may be attempted again.
 --@include health/health
 
+-- Whether a lane waits for a retry, a pause or a token. After a step back of the clock, a ready lane is due later too.
+local function is_waiting(lane)
+  return (lane.state == WAITING or lane.state == WAITING_WITH_TOKEN) and lane.due_ms > now
+end
+
 -- Makes an endpoint's held lanes ready. If it has just been enabled, lanes that wait become ready too, and start a new
 -- retry cycle. Only lanes of the oldest generation are released, and of these only the prober while the endpoint is
 -- failing. If the endpoint still may not send, the next claim holds the lane again.
 local function release_lanes(endpoint, is_newly_enabled)
   load_all_lanes(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
-    local is_waiting = (lane.state == WAITING or lane.state == WAITING_WITH_TOKEN) and lane.due_ms > now
-    local is_released = lane.state == HELD and not Health.waits_for_prober(lane) or is_waiting and is_newly_enabled
+    local is_released = lane.state == HELD and not Health.waits_for_prober(lane) or is_newly_enabled and is_waiting(lane)
     if Generations.is_oldest(lane) and is_released then make_ready(lane) end
   end
 end

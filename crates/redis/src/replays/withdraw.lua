@@ -26,8 +26,7 @@ local function withdraw(copy)
   if not lane or may_be_in_request(lane, position) then return false end
   local events = {read_metadata(waiting_metadata(lane, position))}
   if events[1].resent == 0 then return false end
-  local is_waiting = lane.state ~= HELD and lane.state ~= READY and lane.due_ms > now
-  local waits_for_retry = position == 0 and lane.is_tried ~= 0 and is_waiting
+  local waits_for_retry = position == 0 and lane.is_tried ~= 0 and is_waiting(lane)
   Dropped.remove_at(lane, position, events, true)
   local event, former = FormerDrop.event_of(events[1])
   Dropped.write_history(endpoint, events, former and former.reason or copy.reason)

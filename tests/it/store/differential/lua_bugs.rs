@@ -230,7 +230,7 @@ const BUGS: &[Change] = &[
     ("return endpoint.is_enabled == 1 and is_entitled(endpoint.workspace)", "return endpoint.is_enabled == 1"),
     ("return lane.pool == SUSPECT and partition.due_suspect or partition.due_healthy", "return partition.due_healthy"),
     ("while #list > 1 and list[1].busy == 0 do", "while #list > 1 do"),
-    ("or is_waiting and is_newly_enabled", ""),
+    ("or is_newly_enabled and is_waiting(lane)", ""),
     ("args.disabled_reason and 0 or 1", "1"),
     ("if is_external_id_taken(endpoint, args.external_id) then return PUT_TAKEN end", ""),
     ("call('HDEL', endpoint.workspace.key, EXTERNAL_ID_PREFIX .. previous)", ""),
