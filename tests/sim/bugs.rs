@@ -896,7 +896,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::SpillLostInSilence,
         file: "crates/archive/src/refills/absences.rs",
-        correct: "without_payload == 0 && view.erased_ms >= period.start && view.gaps(&period).await?.is_empty()",
+        correct: "without_payload == 0 && view.privacy.erased_ms >= period.start && view.gaps(&period).await?.is_empty()",
         wrong: "true",
     },
     Patch {

@@ -42,8 +42,8 @@ pub async fn refill(view: &View<'_>, wanted: &Wanted<'_>, read_since_ms: u64) ->
         return Ok(None);
     } else if period.start < view.kept_since_ms() {
         if is_expired(period.start) { Absence::Expired } else { Absence::Lost }
-    } else if without_payload == 0 && view.erased_ms >= period.start && view.gaps(&period).await?.is_empty() {
-        // Cleaning has removed them from the files.
+    } else if without_payload == 0 && view.privacy.erased_ms >= period.start && view.gaps(&period).await?.is_empty() {
+        // Cleaning has removed them from the files. After a restore, only the files know of that erasure.
         Absence::Erased
     } else {
         Absence::Lost

@@ -174,6 +174,16 @@ async fn a_refill_goes_on_through_a_crash_a_failover_and_a_change_of_lanes() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_restored_backup_takes_its_backlog_from_the_archive_again_and_an_erased_contact_does_not_return() {
+    restore_after_erasure(false).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_restored_backup_takes_its_erased_events_for_no_loss_although_they_have_left_the_files() {
+    restore_after_erasure(true).await;
+}
+
+async fn restore_after_erasure(is_cleaned: bool) {
     let mut site = Site::with_backlog(Options { aof: Aof::Always, ..Options::default() }).await;
     let backup = site.redis.copy_disk();
     assert_eq!(site.process.api("DELETE", "/v1/workspaces/w/contacts/3/data", None).await.0, 200);
@@ -182,6 +192,10 @@ async fn a_restored_backup_takes_its_backlog_from_the_archive_again_and_an_erase
     site.call("POST", "/disable", None).await;
     site.until_filed().await;
     site.process.term(TIMEOUT).await;
+    if is_cleaned {
+        let (status, output) = recadero::run(&["archive", "clean"], &site.installation.variables()).await;
+        assert_eq!(status, 0, "{output}");
+    }
     site.redis.swap_disk(Some(backup)).await;
     let (status, output) = recadero::run(&["adopt", "--archive"], &site.installation.variables()).await;
     assert_eq!(status, 0, "{output}");
@@ -190,6 +204,8 @@ async fn a_restored_backup_takes_its_backlog_from_the_archive_again_and_an_erase
     site.publish("w", EVENTS..EVENTS + 30).await;
     site.until_backlog("the new events wait", |waiting, _| waiting == EVENTS + 30).await;
     site.call("POST", "/enable", None).await;
+    // For a minute after the restore, the backlog waits at the first event that the files lack.
+    site.receiver.wait_for(EVENTS / 5, 2 * TIMEOUT).await;
     // The backup's lanes are older than the erasure.
     let is_spilled_and_erased = |number: &usize| (50..EVENTS).contains(number) && number % CONTACTS == 3;
     assert_eq!(site.arrived().await, (0..EVENTS + 30).filter(|it| !is_spilled_and_erased(it)).collect());
