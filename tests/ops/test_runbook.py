@@ -85,6 +85,8 @@ class WithSystemd(Installing):
             command = command.replace("--type contact.updated", "--type order.paid")
             if "rcl_…" in command:
                 command = command.replace("rcl_…", re.search(r"rcl_\w+", reader.type("recadero recalls list"))[0])
+            if command.startswith("recadero endpoints replay"):
+                self.cancel_a_running_replay()
             printed = reader.paste(command.replace("--workspace acme", "--workspace trial"))
             self.assertNotRegex(printed, REFUSAL, command)
         self.assertIn("maxmemory 8gb", (reader.root / "etc/redis/redis.conf").read_text())
@@ -94,6 +96,13 @@ class WithSystemd(Installing):
         refusal = f"{TOP}/{begin} || true"
         until("the router's statistics", lambda: "A router is connected" in reader.paste(refusal))
         self.publish()
+
+    def cancel_a_running_replay(self) -> None:
+        """An endpoint has one replay at a time. `recalls undo` starts one if a retry of the event was due during the
+        recall, and that replay does not end, because the guide's receiver only answers 404."""
+        target = '--workspace trial "$endpoint"'
+        if re.search(r"last replay +running", self.reader.type(f"recadero endpoints show {target}")):
+            self.reader.type(f"recadero endpoints replay {target} --cancel")
 
     def upgrade(self) -> None:
         reader = self.reader
