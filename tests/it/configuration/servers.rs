@@ -45,6 +45,13 @@ fn count_log_lines(process: &Process, parts: &[&str]) -> usize {
     process.log().lines().filter(|line| parts.iter().all(|part| line.contains(part))).count()
 }
 
+/// Waits for a log line that contains all of `parts`, and returns the number of such lines. `/readyz` can report a
+/// cause a moment before the log does.
+async fn until_logged(process: &Process, parts: &[&str]) -> usize {
+    until(&format!("the log has a line with {parts:?}"), TIMEOUT, async || count_log_lines(process, parts) > 0).await;
+    count_log_lines(process, parts)
+}
+
 /// The names of all connections to a Redis server, except the one that lists them.
 async fn connection_names(redis: &Redis) -> Vec<String> {
     let list: String = ::redis::from_redis_value(redis.cli(&["CLIENT", "LIST"]).await).unwrap();

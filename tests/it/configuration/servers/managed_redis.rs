@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::{count_log_lines, until_ready, until_reported};
+use super::{count_log_lines, until_logged, until_ready, until_reported};
 use crate::rig::ports::Port;
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
@@ -158,7 +158,7 @@ async fn a_refused_poll_is_logged_and_makes_the_process_unready() {
     let service = Service::start(&[("RECADERO_PARTITIONS", "1")]).await;
     service.redis.cli(&["SET", "recadero:{p0000}:due_healthy", "a string"]).await;
     until_reported(&service.process, "store", &["poll", "WRONGTYPE"]).await;
-    assert!(count_log_lines(&service.process, &["WARN", "poll", "WRONGTYPE"]) > 0, "{}", service.process.log());
+    until_logged(&service.process, &["WARN", "poll", "WRONGTYPE"]).await;
     service.redis.cli(&["DEL", "recadero:{p0000}:due_healthy"]).await;
     until_ready(&service.process).await;
 }

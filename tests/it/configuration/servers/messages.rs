@@ -1,6 +1,6 @@
 //! Errors about connections name the server and the current cause. Each cause is logged once, and never a password.
 
-use super::{count_log_lines, until_ready, until_reported};
+use super::{until_logged, until_ready, until_reported};
 use crate::rig::cluster::Cluster;
 use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
 use crate::rig::redis::{Options, Redis};
@@ -23,7 +23,7 @@ async fn a_refused_password_is_reported_until_it_is_accepted_again() {
     let address = format!("amqp://127.0.0.1:{port}/%2F: ");
     let cause = until_reported(&process, "broker", &[&address, "ACCESS_REFUSED"]).await;
     assert!(!cause.contains("first"), "{cause}");
-    assert_eq!(count_log_lines(&process, &["WARN", &address, "ACCESS_REFUSED"]), 1, "{}", process.log());
+    assert_eq!(until_logged(&process, &["WARN", &address, "ACCESS_REFUSED"]).await, 1, "{}", process.log());
     rabbit.ctl(0, &["change_password", "ours", "first"]).await;
     until_ready(&process).await;
 
@@ -33,7 +33,7 @@ async fn a_refused_password_is_reported_until_it_is_accepted_again() {
     let wrong_url = redis.url().replace("redis://", "redis://ours:not-to-be-shown@");
     let second = Process::start(&["serve"], &[("RECADERO_REDIS_URL", &wrong_url), ("RECADERO_AMQP_URL", &url)]);
     until_reported(&second, "store", &[&address]).await;
-    assert_eq!(count_log_lines(&second, &["WARN", &address]), 1, "{}", second.log());
+    assert_eq!(until_logged(&second, &["WARN", &address]).await, 1, "{}", second.log());
     assert!(!second.log().contains("not-to-be-shown"), "{}", second.log());
     redis.cli(&["ACL", "SETUSER", "ours", ">not-to-be-shown"]).await;
     until_ready(&second).await;

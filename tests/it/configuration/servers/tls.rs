@@ -2,7 +2,7 @@
 
 use tokio::net::{TcpListener, TcpStream};
 
-use super::{connection_names, count_log_lines, until_ready, until_reported};
+use super::{connection_names, until_logged, until_ready, until_reported};
 use crate::rig::ca::{Ca, Files, replace};
 use crate::rig::ports::Port;
 use crate::rig::publish::Publisher;
@@ -132,7 +132,7 @@ async fn private_cas_of_the_servers_are_not_trusted_for_deliveries_and_vice_vers
     let address = format!("amqps://127.0.0.1:{}/%2F: ", amqps.number());
     until_reported(&service.process, "broker", &[&address, "invalid peer certificate", "RECADERO_AMQP_CA_FILE"]).await;
     // Notices that wait for RabbitMQ have lines of their own with the same cause.
-    let reported = count_log_lines(&service.process, &["RabbitMQ unavailable", &address, "RECADERO_AMQP_CA_FILE"]);
+    let reported = until_logged(&service.process, &["RabbitMQ unavailable", &address, "RECADERO_AMQP_CA_FILE"]).await;
     assert_eq!(reported, 1, "{}", service.process.log());
 }
 
@@ -157,7 +157,7 @@ async fn an_invalid_server_certificate_is_reported_in_one_line_with_the_address_
         let address = format!("rediss://127.0.0.1:{}: ", rediss.number());
         let reported = until_reported(&process, "store", &[&address, cause]).await;
         assert!(!reported.contains('\n'), "{reported}");
-        assert_eq!(count_log_lines(&process, &["WARN", &address, cause]), 1, "{}", process.log());
+        assert_eq!(until_logged(&process, &["WARN", &address, cause]).await, 1, "{}", process.log());
         drop((process, redis));
 
         let amqps = tls_proxy(port_of(rabbit.url()), &files).await;
@@ -170,7 +170,7 @@ async fn an_invalid_server_certificate_is_reported_in_one_line_with_the_address_
         let address = format!("amqps://127.0.0.1:{}/%2F: ", amqps.number());
         let reported = until_reported(&process, "broker", &[&address, cause]).await;
         assert!(!reported.contains('\n'), "{reported}");
-        assert_eq!(count_log_lines(&process, &["WARN", &address, cause]), 1, "{}", process.log());
+        assert_eq!(until_logged(&process, &["WARN", &address, cause]).await, 1, "{}", process.log());
     }
 }
 
