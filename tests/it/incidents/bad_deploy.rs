@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::{Installation, received};
 use crate::faults::sized;
+use crate::rig::recadero::{ADMIN_TOKEN, run};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::{TIMEOUT, until};
 use crate::service::metric;
@@ -141,6 +142,31 @@ async fn no_way_to_send_again_brings_a_recalled_event_back_until_the_recall_is_u
     }
     assert!(it.lines("recalls list").await.is_empty());
     assert_eq!(it.audited().await, ["events_recalled", "recall_undone"]);
+}
+
+/// A real count is an estimate only for a very long log, so the API is scripted.
+#[tokio::test]
+async fn an_undo_names_the_endpoint_whose_replay_lacks_events_unless_their_number_is_an_estimate() {
+    let undo = async |is_estimate: bool| {
+        let api = Receiver::start(move |request| {
+            let body = match request.method.as_str() {
+                "DELETE" => json!({"event_types": [WRONG], "workspace": "w0"}),
+                "GET" => {
+                    let skipped = json!({"endpoint": "ep_1", "state": "skipped", "reason": "recalled"});
+                    json!({"data": vec![json!({"deliveries": [skipped]}); 3], "next_cursor": null})
+                }
+                _ if is_estimate && request.json()["dry_run"] == true => json!({"matched": 1, "partial": true}),
+                _ => json!({"matched": 1}),
+            };
+            Response::ok().body(body.to_string())
+        })
+        .await;
+        let variables = [("RECADERO_API_URL", &*api.url()), ("RECADERO_API_TOKEN", ADMIN_TOKEN)];
+        run(&["recalls", "undo", "r1"], &variables).await
+    };
+    let ((status, printed), (exact_status, exact_printed)) = tokio::join!(undo(true), undo(false));
+    assert!(status == 0 && printed.contains("replays resend 3 events"), "{printed}");
+    assert!(exact_status == 1 && exact_printed.contains("w0 ep_1: 2 events"), "{exact_printed}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
