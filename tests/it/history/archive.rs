@@ -93,7 +93,10 @@ impl Archived {
 
     /// Waits until the storage has taken nothing for so long that journals are cut.
     async fn until_stalled(&self) {
-        let has_stalled = async || metric(&self.service.process, "archive_lag_seconds", "").await > 43.0;
+        let value = async |name| metric(&self.service.process, name, "").await;
+        // A cut can take all old records, and the lag then begins again.
+        let has_stalled =
+            async || value("archive_lag_seconds").await > 43.0 || value("archive_lost_records_total").await > 0.0;
         until("the storage has stalled", TIMEOUT, has_stalled).await;
     }
 
@@ -201,7 +204,9 @@ async fn without_its_storage_all_is_delivered_and_the_gap_is_counted_and_shown()
     std::fs::write(it.root(), "").unwrap();
     let receiver = Receiver::start(|_| Response::ok()).await;
     let endpoint = it.service.connect("w", &receiver.url()).await;
-    it.publish("w", 0..300).await;
+    it.publish("w", 0..150).await;
+    it.until_metric("archive_holds_intake", 1.0).await;
+    it.publish("w", 150..300).await;
     it.until_stalled().await;
     receiver.wait_for(300, TIMEOUT).await;
     it.service.until_idle(&endpoint).await;
