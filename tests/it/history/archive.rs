@@ -217,7 +217,7 @@ async fn without_its_storage_all_is_delivered_and_the_gap_is_counted_and_shown()
             && metric(process, "archive_errors_total", "write").await > 0.0
     })
     .await;
-    assert!(process.log().contains("the archive has a gap"));
+    until("the gap is logged", TIMEOUT, async || process.log().contains("the archive has a gap")).await;
 
     std::fs::remove_file(it.root()).unwrap();
     it.until_archived(&endpoint).await;
