@@ -203,7 +203,7 @@ async fn a_silent_subscription_is_replaced() {
     proxy.forgotten.store(2, Ordering::SeqCst);
     until("the deliverer subscribes again", TIMEOUT, async || proxy.subscriptions.load(Ordering::SeqCst) == 3).await;
     assert_eq!(channels().await, subscribed);
-    assert_eq!(until_logged(&service.process, &["WARN", "pub/sub", "silent"]).await, 1, "{}", service.process.log());
+    assert_eq!(count_log_lines(&service.process, &["WARN", "pub/sub", "silent"]), 1, "{}", service.process.log());
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -288,5 +288,5 @@ async fn a_missing_replica_is_named_at_the_start_and_by_doctor() {
     let (unused, serving) = (Redis::start_with(&[]).await, Service::start(&[("RECADERO_DURABILITY", "replica")]));
     let (service, ()) = tokio::join!(serving, assert_diagnosed(&unused, Durability::Replica, "connect a replica"));
     let line = ["WARN", "RECADERO_DURABILITY=replica", "connect a replica"];
-    assert_eq!(until_logged(&service.process, &line).await, 1, "{}", service.process.log());
+    assert_eq!(count_log_lines(&service.process, &line), 1, "{}", service.process.log());
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{connection_names, count_log_lines, unavailable_cause, until_logged, until_ready, until_reported};
+use super::{connection_names, count_log_lines, unavailable_cause, until_ready, until_reported};
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
@@ -99,7 +99,7 @@ async fn missing_permissions_are_one_warning_with_the_consequences_and_the_acl_r
     let url = format!("redis://ours:pw@127.0.0.1:{}", redis.port());
     let process = Process::serve(&[("RECADERO_REDIS_URL", &url), ("RECADERO_AMQP_URL", rabbit.url())]).await;
     let rule = "ACL SETUSER ours &recadero:* +publish +subscribe +config|get";
-    assert_eq!(until_logged(&process, &["WARN", "pub/sub", "CONFIG GET", rule]).await, 1, "{}", process.log());
+    assert_eq!(count_log_lines(&process, &["WARN", "pub/sub", "CONFIG GET", rule]), 1, "{}", process.log());
     assert_eq!(count_log_lines(&process, &["lacks permissions"]), 1, "{}", process.log());
     drop(process);
 
